@@ -85,6 +85,15 @@ var arrows = []arrow{
 		From: []string{"linearizability/probe/internal/plan/...", "linearizability/probe/internal/play/..."}, Never: []string{"linearizability/probe/internal/decide/..."},
 		Why: "a recording does not depend on an outcome",
 	}, {
+		From: []string{"traces/vectors/driver/judge"}, Only: []string{"traces/vectors", "traces/vectors/adapter", "internal/excerpt"},
+		Why: "the judgement of a view knows no disk and no schedule",
+	}, {
+		From: []string{"traces/vectors/driver/powerloss"}, Only: []string{"impl/vfs/powerfs"},
+		Why: "the account of a power loss also serves runs that are no vectors",
+	}, {
+		From: []string{"traces/vectors/driver/client", "traces/vectors/driver/inject", "traces/vectors/driver/fill", "traces/vectors/driver/play"}, Never: []string{"traces/vectors/driver/explain"},
+		Why: "an explanation cannot change an outcome",
+	}, {
 		From: []string{"cmd/purgelab"}, Never: []string{"cmd/purgelabd/...", "database/sql", "github.com/jackc/pgx/v5/pgconn", "github.com/minio/minio-go/...", "github.com/prometheus/..."},
 		Why: "purgelab links no database driver or metrics client",
 	}, {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
 )
 
 // defaultVectors is the directory that "vectors generate" writes and "vectors run" reads.
@@ -23,7 +23,7 @@ func newVectorsCmd() *cobra.Command {
 }
 
 func newVectorsGenerateCmd() *cobra.Command {
-	suite := newChoice("", driver.Suites...)
+	suite := newChoice("", client.Suites...)
 	var out string
 	cmd := &cobra.Command{
 		Use:   "generate",
@@ -35,7 +35,7 @@ In the manual, docs/vectors.md is the guide.`,
 		Example: "  purgelab vectors generate --suite purge --out vectors",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			for _, name := range driver.Suites {
+			for _, name := range client.Suites {
 				if suite.value != "" && suite.value != name {
 					continue
 				}

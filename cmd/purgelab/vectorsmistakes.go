@@ -10,7 +10,7 @@ import (
 
 	"purgelab/internal/excerpt"
 	"purgelab/internal/spelling"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
 )
 
 // This file explains the mistakes that end "purgelab vectors run" before its first case.
@@ -29,7 +29,7 @@ func caseHint(typed string, names []string) string {
 
 // helloError is adapterError for the adapter's first request.
 func helloError(cmd *cobra.Command, err error) error {
-	exit, ok := errors.AsType[*driver.ExitError](err)
+	exit, ok := errors.AsType[*client.ExitError](err)
 	if !ok || interrupted(cmd.Context(), err) {
 		return adapterError(cmd, err)
 	}

@@ -6,7 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // vectorsProgressInterval is the time between two lines of progress, where no bar can be drawn.
@@ -28,7 +29,7 @@ func newVectorsProgress(w io.Writer, suite string) *vectorsProgress {
 	return &vectorsProgress{w: w, suite: suite, began: time.Now(), printed: time.Now(), bar: &bar{}}
 }
 
-func (p *vectorsProgress) update(now driver.Progress) {
+func (p *vectorsProgress) update(now play.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now.Round != p.round || now.Done == 1 {
@@ -42,7 +43,7 @@ func (p *vectorsProgress) update(now driver.Progress) {
 	}
 }
 
-func (p *vectorsProgress) found(k driver.Kind) {
+func (p *vectorsProgress) found(k explain.Kind) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.bar.clear()

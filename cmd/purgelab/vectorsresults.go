@@ -6,22 +6,23 @@ import (
 	"purgelab/internal/text"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // vectorsVerdicts converts the driver's verdicts.
-var vectorsVerdicts = map[driver.Verdict]verdict.Verdict{
-	driver.VerdictPass:      verdict.Pass,
-	driver.VerdictFail:      verdict.Fail,
-	driver.VerdictUndecided: verdict.Undecided,
+var vectorsVerdicts = map[play.Verdict]verdict.Verdict{
+	play.VerdictPass:      verdict.Pass,
+	play.VerdictFail:      verdict.Fail,
+	play.VerdictUndecided: verdict.Undecided,
 }
 
 // vectorsJUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. Whatever
 // was not tested, and a waived or known violation, is written as a skipped case.
-func vectorsJUnit(r *driver.Report) []junit.Case {
+func vectorsJUnit(r *explain.Report) []junit.Case {
 	var cases []junit.Case
 	for _, row := range r.Guarantees {
-		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == driver.NotTested || row.Status == driver.Undecided}
+		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == play.NotTested || row.Status == play.Undecided}
 		if row.Shortest != nil {
 			c.Verdict, c.Known = verdict.Fail, row.New == 0
 			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))

@@ -6,10 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/verdict/junit"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 func TestVectorsJUnitSkipsWhatWasNotTested(t *testing.T) {
-	report := &driver.Report{Suite: "delete-records", NotTested: []driver.Gap{{Name: "segment-roll", Text: "no roll"}}}
+	report := &explain.Report{Outcome: play.Outcome{Suite: "delete-records", NotTested: []play.Gap{{Name: "segment-roll", Text: "no roll"}}}}
 	require.Equal(t, []junit.Case{{Name: "delete-records/segment-roll", NotTested: true, Output: "no roll"}}, vectorsJUnit(report))
 }

@@ -25,6 +25,10 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/fill"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // maxSegmentMiB bounds --segment-limit, because the disk is held in memory.
@@ -47,7 +51,7 @@ type vectorsRun struct {
 }
 
 func newVectorsRunCmd() *cobra.Command {
-	f := vectorsRun{suite: newChoice("", driver.Suites...)}
+	f := vectorsRun{suite: newChoice("", client.Suites...)}
 	cmd := &cobra.Command{
 		Use:   "run [DIR | FILE]... -- ADAPTER [ARGUMENT]...",
 		Short: "Run test vectors on a log, and print the guarantees that it keeps",
@@ -77,7 +81,7 @@ malformed file or a malformed reply.`,
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
-	flags.IntVar(&f.segmentMiB, "segment-limit", driver.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
+	flags.IntVar(&f.segmentMiB, "segment-limit", fill.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
 	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
@@ -89,8 +93,8 @@ malformed file or a malformed reply.`,
 }
 
 func waivableNames() []string {
-	names := make([]string, len(driver.Waivable))
-	for i, g := range driver.Waivable {
+	names := make([]string, len(play.Waivable))
+	for i, g := range play.Waivable {
 		names[i] = string(g)
 	}
 	return names
@@ -118,7 +122,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	declared, err := driver.Hello(cmd.Context(), adapters[0])
+	declared, err := client.Hello(cmd.Context(), adapters[0])
 	if err != nil {
 		return helloError(cmd, err)
 	}
@@ -139,20 +143,20 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 
-	var reports []*driver.Report
+	var outcomes []play.Outcome
 	for _, cases := range suites {
 		progress := newVectorsProgress(cmd.ErrOrStderr(), cases[0].Suite)
-		options.Progress, options.Found = progress.update, progress.found
-		report, err := driver.Run(cmd.Context(), adapters, declared, cases, options)
+		options.Progress = progress.update
+		report, err := driver.Run(cmd.Context(), adapters, declared, cases, options, progress.found)
 		progress.done()
 		if err != nil {
 			return adapterError(cmd, err)
 		}
 		saveErr := f.save(report) // the report is worth printing even so
-		if err := cmp.Or(printVectorsReport(cmd, report, len(reports) == 0), saveErr); err != nil {
+		if err := cmp.Or(printVectorsReport(cmd, report, len(outcomes) == 0), saveErr); err != nil {
 			return err
 		}
-		reports = append(reports, report)
+		outcomes = append(outcomes, report.Outcome)
 		for _, c := range vectorsJUnit(report) {
 			f.junit.record(c)
 		}
@@ -160,32 +164,32 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 			break
 		}
 	}
-	if err := f.listFailures(cmd, reports); err != nil {
+	if err := f.listFailures(cmd, outcomes); err != nil {
 		return err
 	}
 	code := exitPass
-	for _, r := range reports {
+	for _, r := range outcomes {
 		code = worse(code, vectorsVerdicts[r.Verdict].ExitCode())
 	}
 	return exitWith(code)
 }
 
 // listFailures writes the list of known failures, unless the run has ended early.
-func (f *vectorsRun) listFailures(cmd *cobra.Command, reports []*driver.Report) error {
+func (f *vectorsRun) listFailures(cmd *cobra.Command, outcomes []play.Outcome) error {
 	if f.writeKnown == "" {
 		return nil
 	}
-	if slices.ContainsFunc(reports, func(r *driver.Report) bool { return !r.Complete || r.Interrupted }) {
+	if slices.ContainsFunc(outcomes, func(r play.Outcome) bool { return !r.Complete || r.Interrupted }) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended early\n", f.writeKnown)
 		return nil
 	}
-	if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return driver.WriteKnown(w, reports) }); err != nil {
+	if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return play.WriteKnown(w, outcomes...) }); err != nil {
 		return usageError("--write-known: %w", err)
 	}
 	return nil
 }
 
-func (f *vectorsRun) prepareOut(declared driver.Declaration) error {
+func (f *vectorsRun) prepareOut(declared client.Declaration) error {
 	if f.out == "" {
 		return nil
 	}
@@ -196,7 +200,7 @@ func (f *vectorsRun) prepareOut(declared driver.Declaration) error {
 }
 
 // save writes each new kind of failure to a new directory below --out. It replaces nothing.
-func (f *vectorsRun) save(report *driver.Report) error {
+func (f *vectorsRun) save(report *explain.Report) error {
 	for i := range report.Kinds {
 		k := &report.Kinds[i]
 		if f.out == "" || k.Known {
@@ -213,7 +217,7 @@ func (f *vectorsRun) save(report *driver.Report) error {
 	return nil
 }
 
-func (f *vectorsRun) options() (o driver.Options, err error) {
+func (f *vectorsRun) options() (o play.Options, err error) {
 	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
 	o.Smoke, o.ListsFailures, o.FullDisk = f.smoke, f.writeKnown != "", f.fullDisk
 	if (f.failFast || f.smoke) && f.writeKnown != "" {
@@ -225,7 +229,7 @@ func (f *vectorsRun) options() (o driver.Options, err error) {
 	}
 	o.SegmentLimit = f.segmentMiB << 20
 	for _, name := range f.waive {
-		if !slices.Contains(driver.Waivable, vectors.Guarantee(name)) {
+		if !slices.Contains(play.Waivable, vectors.Guarantee(name)) {
 			similar := spelling.Hint(name, waivableNames())
 			return o, usageError("--waive %q%s: only these guarantees can be waived: %s", name, similar, strings.Join(waivableNames(), ", "))
 		}
@@ -233,19 +237,19 @@ func (f *vectorsRun) options() (o driver.Options, err error) {
 	}
 	if f.writeKnown != "" {
 		// Reading the file first keeps a mistyped name from replacing something else.
-		if _, err := driver.ReadKnown(f.writeKnown); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if _, err := play.ReadKnown(f.writeKnown); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return o, usageError("--write-known: the file exists and is not replaced: %w", err)
 		}
 	}
 	if f.known != "" {
-		if o.Known, err = driver.ReadKnown(f.known); err != nil {
+		if o.Known, err = play.ReadKnown(f.known); err != nil {
 			return o, usageError("--known: %w", err)
 		}
 	}
 	return o, nil
 }
 
-func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]driver.Adapter, error) {
+func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]client.Adapter, error) {
 	defects, err := defect.Parse(f.defect.value)
 	switch {
 	case err != nil:
@@ -262,20 +266,20 @@ func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]driver.Adap
 	if !f.showStderr {
 		stderr = nil
 	}
-	adapters := make([]driver.Adapter, f.jobs)
+	adapters := make([]client.Adapter, f.jobs)
 	for i := range adapters {
 		if f.replica {
-			adapters[i] = driver.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
+			adapters[i] = client.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
 		} else {
-			adapters[i] = &driver.Process{Command: command, Timeout: f.timeout, Stderr: stderr}
+			adapters[i] = &client.Process{Command: command, Timeout: f.timeout, Stderr: stderr}
 		}
 	}
 	return adapters, nil
 }
 
-func closeAdapters(adapters []driver.Adapter) {
+func closeAdapters(adapters []client.Adapter) {
 	for _, a := range adapters {
-		if p, ok := a.(*driver.Process); ok {
+		if p, ok := a.(*client.Process); ok {
 			p.Close()
 		}
 	}
@@ -305,7 +309,7 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 }
 
 // load returns the cases to run, by suite.
-func (f *vectorsRun) load(files []string, declared driver.Declaration) ([][]driver.Case, error) {
+func (f *vectorsRun) load(files []string, declared client.Declaration) ([][]play.Case, error) {
 	names := declared.Suites
 	if f.suite.value != "" {
 		if !slices.Contains(names, f.suite.value) {
@@ -328,9 +332,9 @@ func (f *vectorsRun) load(files []string, declared driver.Declaration) ([][]driv
 	if len(all) == 0 {
 		return nil, usageError("--quick and --smoke run only the short cases, and no chosen case of the suite %s is one", strings.Join(names, " or "))
 	}
-	var suites [][]driver.Case
-	for _, name := range driver.Suites {
-		cases := slices.DeleteFunc(slices.Clone(all), func(c driver.Case) bool { return c.Suite != name })
+	var suites [][]play.Case
+	for _, name := range client.Suites {
+		cases := slices.DeleteFunc(slices.Clone(all), func(c play.Case) bool { return c.Suite != name })
 		if len(cases) > 0 {
 			suites = append(suites, cases)
 		}
@@ -343,13 +347,13 @@ func adapterError(cmd *cobra.Command, err error) error {
 	if interrupted(cmd.Context(), err) {
 		return undecidedError("interrupted")
 	}
-	if _, late := errors.AsType[*driver.TimeoutError](err); late {
+	if _, late := errors.AsType[*client.TimeoutError](err); late {
 		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit", err)
 	}
 	return usageError("%w", err)
 }
 
-func printVectorsReport(cmd *cobra.Command, r *driver.Report, first bool) error {
+func printVectorsReport(cmd *cobra.Command, r *explain.Report, first bool) error {
 	if jsonWanted(cmd) {
 		return writeJSON(cmd.OutOrStdout(), r)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/compressed"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 )
@@ -97,7 +98,7 @@ func TestOpenEncodings(t *testing.T) {
 }
 
 func TestOpenLimitsExpansion(t *testing.T) {
-	text := string(make([]byte, 2*history.RatioFrom))
+	text := string(make([]byte, 2*compressed.RatioFrom))
 	for _, content := range [][]byte{zipped(t, text), zstandard(t, text)} {
 		_, err := readThroughOpen(t, string(content))
 		require.ErrorContains(t, err, "limit of 250 times its size")

@@ -1,7 +1,6 @@
 package vectors
 
 import (
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
@@ -11,6 +10,9 @@ import (
 	"os"
 	"slices"
 	"strconv"
+
+	"purgelab/internal/compressed"
+	"purgelab/internal/textfile"
 )
 
 // Extension ends the name of a case's file. The files of version 2 are compressed, and add ".gz".
@@ -114,7 +116,7 @@ func (c *Case) WriteCompressed(w io.Writer) error {
 	return errors.Join(c.Write(compressor), compressor.Close())
 }
 
-// ReadFile reads a case of either version from a file, which may be compressed with gzip. If wanted is not
+// ReadFile reads a case of either version from a file, which may be compressed. If wanted is not
 // nil, it sees the case without its steps, and ReadFile returns that unless wanted reports true.
 func ReadFile(name string, wanted func(*Case) bool) (*Case, error) {
 	f, err := os.Open(name)
@@ -130,14 +132,12 @@ func ReadFile(name string, wanted func(*Case) bool) (*Case, error) {
 }
 
 func read(file io.Reader, wanted func(*Case) bool) (*Case, error) {
-	buffered := bufio.NewReader(file)
-	text := io.Reader(buffered)
-	if magic, _ := buffered.Peek(2); string(magic) == "\x1f\x8b" {
-		var err error
-		if text, err = gzip.NewReader(buffered); err != nil {
-			return nil, err
-		}
+	decompressed, err := compressed.NewReader(file)
+	if err != nil {
+		return nil, err
 	}
+	defer decompressed.Close()
+	text := textfile.NewReader(decompressed)
 	// Most cases of a suite are long, and a quick run needs only their first line.
 	var head bytes.Buffer
 	if c := leadingMeta(io.TeeReader(io.LimitReader(text, MaxFileBytes), &head)); c != nil && wanted != nil && !wanted(c) {

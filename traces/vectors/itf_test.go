@@ -83,8 +83,9 @@ func TestParseRejectsMalformedCasesOfVersion2(t *testing.T) {
 
 func TestReadFileRefusesTextBeyondTheLimit(t *testing.T) {
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	_, err := w.Write(make([]byte, MaxFileBytes+1))
+	w, err := gzip.NewWriterLevel(&packed, gzip.HuffmanOnly) // within the limit on the ratio
+	require.NoError(t, err)
+	_, err = w.Write(make([]byte, MaxFileBytes+1))
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
 	file := filepath.Join(t.TempDir(), "large.itf.json.gz")

@@ -10,17 +10,8 @@ import (
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver/play"
 )
-
-// Suites lists the names of the suites.
-var Suites = []string{vectors.PurgeSuite, vectors.DeleteRecordsSuite}
-
-// Case is a case of version 2, and the name of its file without the extension.
-type Case struct {
-	Name string
-	*vectors.Case
-	full *fullCase // set for a case on a full disk, whose steps are empty
-}
 
 // Files returns the files that the paths name. A directory stands for the cases in it.
 func Files(paths []string) ([]string, error) {
@@ -64,8 +55,8 @@ func CaseName(file string) string {
 
 // Load reads the wanted cases in some files, and sorts them by name. The function wanted sees each case
 // before its steps are read.
-func Load(files []string, wanted func(*vectors.Case) bool) ([]Case, error) {
-	var cases []Case
+func Load(files []string, wanted func(*vectors.Case) bool) ([]play.Case, error) {
+	var cases []play.Case
 	named := map[string]string{}
 	for _, file := range files {
 		c, err := vectors.ReadFile(file, func(c *vectors.Case) bool { return c.Version == adapter.Version && wanted(c) })
@@ -84,24 +75,8 @@ func Load(files []string, wanted func(*vectors.Case) bool) ([]Case, error) {
 			return nil, fmt.Errorf("%s and %s are both the case %s", other, file, name)
 		}
 		named[name] = file
-		cases = append(cases, Case{Name: name, Case: c})
+		cases = append(cases, play.Case{Name: name, Case: c})
 	}
-	slices.SortFunc(cases, func(a, b Case) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(cases, func(a, b play.Case) int { return cmp.Compare(a.Name, b.Name) })
 	return cases, nil
-}
-
-func (c Case) recreates() bool {
-	return slices.ContainsFunc(c.Steps, func(s vectors.Step) bool {
-		return slices.ContainsFunc(s.Ops, func(o vectors.Op) bool { return o.Kind == vectors.Recreate })
-	})
-}
-
-// distinctiveMessages returns the payloads that are too long to occur in a checksum or a timestamp by chance.
-func (c Case) distinctiveMessages() (messages []string) {
-	for _, s := range c.Steps {
-		for _, o := range s.Ops {
-			messages = append(messages, o.Messages...)
-		}
-	}
-	return slices.DeleteFunc(messages, func(m string) bool { return len(m) < 3 })
 }

@@ -16,6 +16,9 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 func needFUSE(t *testing.T) {
@@ -25,7 +28,7 @@ func needFUSE(t *testing.T) {
 }
 
 // stored returns the stored cases with the given names. Each belongs to the quick run.
-func stored(t *testing.T, names ...string) []driver.Case {
+func stored(t *testing.T, names ...string) []play.Case {
 	var files []string
 	for _, name := range names {
 		found, err := filepath.Glob("testdata/[cm]*/" + name + ".*")
@@ -38,15 +41,15 @@ func stored(t *testing.T, names ...string) []driver.Case {
 }
 
 // underBothProtocols runs a test on a log with the driver's disk, and with faults that seem to be the adapter's own.
-func underBothProtocols(t *testing.T, traits []trait, test func(*testing.T, driver.Adapter)) {
+func underBothProtocols(t *testing.T, traits []trait, test func(*testing.T, client.Adapter)) {
 	needFUSE(t)
 	t.Run("directory", func(t *testing.T) { test(t, fileAdapter(traits...)) })
 	t.Run("own faults", func(t *testing.T) { test(t, driver.WithOwnFaults(t, fileAdapter(traits...))) })
 }
 
-func violated(r *driver.Report) (list []vectors.Guarantee) {
+func violated(r *explain.Report) (list []vectors.Guarantee) {
 	for _, row := range r.Guarantees {
-		if row.Status == driver.Violated {
+		if row.Status == play.Violated {
 			list = append(list, row.Guarantee)
 		}
 	}
@@ -74,10 +77,10 @@ func TestBrokenLogsFail(t *testing.T) {
 		t.Run(string(c.bug)+" in "+c.name, func(t *testing.T) {
 			needFUSE(t)
 			cases := stored(t, c.name)
-			report := run(t, cases, driver.Options{}, fileAdapter(c.design...))
-			require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
-			underBothProtocols(t, append(c.design, c.bug), func(t *testing.T, a driver.Adapter) {
-				report := run(t, cases, driver.Options{Waive: driver.Waivable, FailFast: true}, a)
+			report := run(t, cases, play.Options{}, fileAdapter(c.design...))
+			require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+			underBothProtocols(t, append(c.design, c.bug), func(t *testing.T, a client.Adapter) {
+				report := run(t, cases, play.Options{Waive: play.Waivable, FailFast: true}, a)
 				require.Contains(t, violated(report), c.violates, report.String())
 			})
 		})
@@ -98,7 +101,7 @@ func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
 		{[]trait{neverSyncsFormat}, "missing   an fsync of format after the write"},
 	} {
 		t.Run(string(c.traits[0]), func(t *testing.T) {
-			options := driver.Options{Waive: driver.Waivable, FailFast: true}
+			options := play.Options{Waive: play.Waivable, FailFast: true}
 			report := run(t, stored(t, "delete-records-030"), options, fileAdapter(c.traits...))
 			require.Equal(t, []vectors.Guarantee{vectors.Opens}, violated(report), report.String())
 			require.Contains(t, report.String(), c.report)
@@ -109,33 +112,33 @@ func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
 func TestLogThatLivesOffTheJournalDoesNotPass(t *testing.T) {
 	needFUSE(t)
 	cases := stored(t, "purge-009")
-	report := run(t, cases, driver.Options{}, fileAdapter(keepsNothing, replays))
-	require.Equal(t, driver.VerdictFail, report.Verdict)
+	report := run(t, cases, play.Options{}, fileAdapter(keepsNothing, replays))
+	require.Equal(t, play.VerdictFail, report.Verdict)
 
 	log := fileAdapter(keepsNothing, replays)
-	report = run(t, cases, driver.Options{}, driver.Func(func(q adapter.Request) adapter.Reply {
+	report = run(t, cases, play.Options{}, client.Func(func(q adapter.Request) adapter.Reply {
 		switch q.Do {
 		case adapter.Hello:
-			return adapter.Reply{Result: adapter.OK, Suites: driver.Suites, Features: []adapter.Feature{adapter.Replays}}
+			return adapter.Reply{Result: adapter.OK, Suites: client.Suites, Features: []adapter.Feature{adapter.Replays}}
 		case adapter.Create, adapter.Recover:
 			q.Do = adapter.Open
 		}
 		return log(q)
 	}))
-	require.Equal(t, driver.VerdictUndecided, report.Verdict, report.String())
+	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
 	require.Contains(t, report.Undecided[0], "its disk may keep nothing")
 }
 
 func TestPowerLossThatLosesNothingDoesNotPass(t *testing.T) {
 	needFUSE(t)
 	log := driver.WithOwnFaults(t, fileAdapter(neverSyncs))
-	report := run(t, stored(t, "purge-009"), driver.Options{}, driver.Func(func(q adapter.Request) adapter.Reply {
+	report := run(t, stored(t, "purge-009"), play.Options{}, client.Func(func(q adapter.Request) adapter.Reply {
 		if q.Do == adapter.Crash {
 			q.Power = new(false)
 		}
 		return log(q)
 	}))
-	require.Equal(t, driver.VerdictUndecided, report.Verdict, report.String())
+	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
 	require.Contains(t, report.Undecided[0], "no power loss has lost more than a process crash")
 }
 
@@ -155,11 +158,11 @@ func TestWaiversCoverRealDesigns(t *testing.T) {
 	} {
 		t.Run(string(c.design[0]), func(t *testing.T) {
 			cases := stored(t, c.names...)
-			report := run(t, cases, driver.Options{}, fileAdapter(c.design...))
+			report := run(t, cases, play.Options{}, fileAdapter(c.design...))
 			require.Equal(t, []vectors.Guarantee{c.needs}, violated(report), report.String())
-			report = run(t, cases, driver.Options{Waive: []vectors.Guarantee{c.needs}}, fileAdapter(c.design...))
-			require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
-			require.Equal(t, driver.Waived, status(report, c.needs))
+			report = run(t, cases, play.Options{Waive: []vectors.Guarantee{c.needs}}, fileAdapter(c.design...))
+			require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+			require.Equal(t, play.Waived, status(report, c.needs))
 		})
 	}
 }
@@ -167,14 +170,14 @@ func TestWaiversCoverRealDesigns(t *testing.T) {
 func TestWaiverOfExactDeletionExcusesNoMore(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	cases, options := stored(t, "delete-records-070"), driver.Options{Waive: []vectors.Guarantee{vectors.ExactDeletion}}
+	cases, options := stored(t, "delete-records-070"), play.Options{Waive: []vectors.Guarantee{vectors.ExactDeletion}}
 	report := run(t, cases, options, fileAdapter(neverDeletes))
 	require.Equal(t, []string{"no deletion has removed a message; configure smaller segments"}, report.Undecided)
 
 	// This log returns to the start 0 at each restart.
 	log, removed := fileAdapter(wholeSegments), []string(nil)
 	restarted := false
-	report = run(t, cases, options, driver.Func(func(q adapter.Request) adapter.Reply {
+	report = run(t, cases, options, client.Func(func(q adapter.Request) adapter.Reply {
 		reply := log(q)
 		restarted = q.Do == adapter.Open || restarted && q.Do != adapter.Apply
 		if v := reply.View; v != nil && *v.Start == 0 && len(v.Messages) >= segmentMessages {
@@ -190,8 +193,8 @@ func TestWaiverOfExactDeletionExcusesNoMore(t *testing.T) {
 func TestErrorThatIsReportedLateStopsTheLog(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	report := run(t, stored(t, "delete-records-030"), driver.Options{}, fileAdapter(reportsErrorsLate))
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report := run(t, stored(t, "delete-records-030"), play.Options{}, fileAdapter(reportsErrorsLate))
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 }
 
 // This log cannot go on after any error, and passes unless it claims that it can.
@@ -199,22 +202,22 @@ func TestFailedRequestCountsAsStopped(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
 	log := fileAdapter(failedRollDropsLater)
-	report := run(t, stored(t, "delete-records-030"), driver.Options{}, driver.Func(func(q adapter.Request) adapter.Reply {
+	report := run(t, stored(t, "delete-records-030"), play.Options{}, client.Func(func(q adapter.Request) adapter.Reply {
 		reply := log(q)
 		reply.Features = slices.DeleteFunc(reply.Features, func(f adapter.Feature) bool { return f == adapter.SurvivesErrors })
 		return reply
 	}))
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 }
 
 func TestFailureThatOnlyPOSIXAllowsIsMarked(t *testing.T) {
 	needFUSE(t)
 	cases := stored(t, "delete-records-013")
-	report := run(t, cases, driver.Options{}, fileAdapter(appendsState))
-	require.Equal(t, driver.VerdictPass, report.Verdict, "on ext4, the fsync of a new file saves its name too\n%s", report)
+	report := run(t, cases, play.Options{}, fileAdapter(appendsState))
+	require.Equal(t, play.VerdictPass, report.Verdict, "on ext4, the fsync of a new file saves its name too\n%s", report)
 
-	report = run(t, cases, driver.Options{POSIX: true}, fileAdapter(appendsState))
-	require.Equal(t, driver.VerdictFail, report.Verdict)
+	report = run(t, cases, play.Options{POSIX: true}, fileAdapter(appendsState))
+	require.Equal(t, play.VerdictFail, report.Verdict)
 	for _, k := range report.Kinds {
 		require.True(t, k.Shortest.OnlyPOSIX)
 	}
@@ -225,10 +228,10 @@ func TestFailureThatOnlyPOSIXAllowsIsMarked(t *testing.T) {
 func TestEqualDisksAreRecoveredOnce(t *testing.T) {
 	needFUSE(t)
 	cases := stored(t, "purge-009")
-	own := run(t, cases, driver.Options{}, driver.WithOwnFaults(t, fileAdapter()))
-	require.Equal(t, driver.VerdictPass, own.Verdict, own.String())
-	report := run(t, cases, driver.Options{}, fileAdapter())
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	own := run(t, cases, play.Options{}, driver.WithOwnFaults(t, fileAdapter()))
+	require.Equal(t, play.VerdictPass, own.Verdict, own.String())
+	report := run(t, cases, play.Options{}, fileAdapter())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	const replies = 4 // of the checkpoint, the append and both purges
 	require.Equal(t, own.Faults[0].Runs+replies, report.Faults[0].Runs, "both crash at each call")
 	reached := 0
@@ -251,8 +254,8 @@ func TestNothingOutlivesATimeoutOrAnInterrupt(t *testing.T) {
 	needFUSE(t)
 	for _, interrupt := range []bool{false, true} {
 		file := filepath.Join(t.TempDir(), "adapter")
-		process := &driver.Process{Command: []string{"sh", "-c", stuck, file}, Timeout: time.Minute}
-		declared, err := driver.Hello(t.Context(), process)
+		process := &client.Process{Command: []string{"sh", "-c", stuck, file}, Timeout: time.Minute}
+		declared, err := client.Hello(t.Context(), process)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		if interrupt {
@@ -265,10 +268,10 @@ func TestNothingOutlivesATimeoutOrAnInterrupt(t *testing.T) {
 		} else {
 			process.Timeout = 3 * time.Second
 		}
-		report, err := driver.Run(ctx, []driver.Adapter{process}, declared, stored(t, "purge-009"), driver.Options{})
+		report, err := driver.Run(ctx, []client.Adapter{process}, declared, stored(t, "purge-009"), play.Options{}, nil)
 		cancel()
 		require.NoError(t, err)
-		require.Equal(t, driver.VerdictUndecided, report.Verdict)
+		require.Equal(t, play.VerdictUndecided, report.Verdict)
 		require.Equal(t, interrupt, report.Interrupted)
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
@@ -280,7 +283,7 @@ func TestNothingOutlivesATimeoutOrAnInterrupt(t *testing.T) {
 
 // exiting turns an adapter's errors into exits, after which it has forgotten both replicas.
 type exiting struct {
-	driver.Func
+	client.Func
 	exits int
 }
 
@@ -290,14 +293,14 @@ func (e *exiting) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, er
 		return reply, err
 	}
 	e.Func, e.exits = fileAdapter(), e.exits+1
-	return adapter.Reply{}, &driver.ExitError{Status: "exit status 1"}
+	return adapter.Reply{}, &client.ExitError{Status: "exit status 1"}
 }
 
 func TestLogMayExitAfterAnIOError(t *testing.T) {
 	needFUSE(t)
 	a := &exiting{Func: fileAdapter()}
-	report := run(t, stored(t, "purge-054"), driver.Options{}, a)
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report := run(t, stored(t, "purge-054"), play.Options{}, a)
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.Positive(t, a.exits)
 }
 
@@ -305,7 +308,7 @@ func TestLogMayExitAfterAnIOError(t *testing.T) {
 func TestLogThatReplaysItsWholeJournalPasses(t *testing.T) {
 	needFUSE(t)
 	log := fileAdapter(replays)
-	own := driver.WithOwnFaults(t, driver.Func(func(q adapter.Request) adapter.Reply {
+	own := driver.WithOwnFaults(t, client.Func(func(q adapter.Request) adapter.Reply {
 		if q.Do != adapter.Open || len(q.Journal) == 0 || q.Journal[0].Number > 1 {
 			return log(q)
 		}
@@ -313,8 +316,8 @@ func TestLogThatReplaysItsWholeJournalPasses(t *testing.T) {
 		log(q)
 		return log(adapter.Request{Do: adapter.Replay, Journal: q.Journal})
 	}))
-	report := run(t, stored(t, "purge-009"), driver.Options{}, without(t, withoutFaults(t, own), adapter.PowerLoss))
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report := run(t, stored(t, "purge-009"), play.Options{}, without(t, withoutFaults(t, own), adapter.PowerLoss))
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 }
 
 // The log reports the error of a cleanup in its next append, and removes its file. The case lists no
@@ -322,7 +325,7 @@ func TestLogThatReplaysItsWholeJournalPasses(t *testing.T) {
 func TestViewIsComparedAfterALateStop(t *testing.T) {
 	needFUSE(t)
 	log, dir, failed := fileAdapter(), "", false
-	a := driver.Func(func(q adapter.Request) adapter.Reply {
+	a := client.Func(func(q adapter.Request) adapter.Reply {
 		switch {
 		case q.Do == adapter.Open:
 			dir, failed = q.Dir, false
@@ -336,6 +339,6 @@ func TestViewIsComparedAfterALateStop(t *testing.T) {
 		}
 		return reply
 	})
-	report := run(t, stored(t, "delete-records-013"), driver.Options{}, a)
+	report := run(t, stored(t, "delete-records-013"), play.Options{}, a)
 	require.Equal(t, []vectors.Guarantee{vectors.DurableAppends}, violated(report), report.String())
 }

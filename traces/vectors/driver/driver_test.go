@@ -17,6 +17,9 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // storedCases has a few generated cases, so that the quick tests need no TLC.
@@ -26,7 +29,7 @@ const storedCases = "testdata/cases"
 const moreCases = "testdata/more"
 
 // altered returns the replica's adapter, with a function that changes its replies.
-func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) driver.Func {
+func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) client.Func {
 	answer := ownReplica(t, replica.Variants{}, "")
 	return func(q adapter.Request) adapter.Reply {
 		reply := answer(q)
@@ -36,7 +39,7 @@ func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) driver.F
 }
 
 // without returns an adapter that does not declare some features, and fails the test if it is asked for them.
-func without(t *testing.T, a driver.Func, features ...adapter.Feature) driver.Func {
+func without(t *testing.T, a client.Func, features ...adapter.Feature) client.Func {
 	lacks := func(f adapter.Feature) bool { return slices.Contains(features, f) }
 	return func(q adapter.Request) adapter.Reply {
 		require.False(t, lacks(adapter.Snapshots) && (q.Do == adapter.Install || q.Replica != 0))
@@ -50,32 +53,32 @@ func without(t *testing.T, a driver.Func, features ...adapter.Feature) driver.Fu
 	}
 }
 
-func withoutFaults(t *testing.T, a driver.Func) driver.Func {
+func withoutFaults(t *testing.T, a client.Func) client.Func {
 	return without(t, a, adapter.CrashPoints, adapter.IOErrors)
 }
 
-func status(r *driver.Report, g vectors.Guarantee) driver.Status {
-	return r.Guarantees[slices.IndexFunc(r.Guarantees, func(row driver.Row) bool { return row.Guarantee == g })].Status
+func status(r *explain.Report, g vectors.Guarantee) play.Status {
+	return r.Guarantees[slices.IndexFunc(r.Guarantees, func(row play.Row) bool { return row.Guarantee == g })].Status
 }
 
 func TestReportDoesNotDependOnTheNumberOfAdapters(t *testing.T) {
 	suite.Integration(t)
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
-	buggy := func() driver.Adapter {
+	buggy := func() client.Adapter {
 		return without(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync"), adapter.IOErrors)
 	}
-	one := run(t, cases, driver.Options{}, buggy())
-	require.Equal(t, driver.VerdictFail, one.Verdict)
-	require.Equal(t, one.String(), run(t, cases, driver.Options{}, buggy(), buggy(), buggy()).String())
+	one := run(t, cases, play.Options{}, buggy())
+	require.Equal(t, play.VerdictFail, one.Verdict)
+	require.Equal(t, one.String(), run(t, cases, play.Options{}, buggy(), buggy(), buggy()).String())
 }
 
 func TestUndeclaredFeaturesAreNotTested(t *testing.T) {
 	a := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.Bookmarks, adapter.Snapshots, adapter.PowerLoss)
-	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), driver.Options{}, a)
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
-	require.Equal(t, driver.Held, status(report, vectors.Messages))
+	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), play.Options{}, a)
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.Held, status(report, vectors.Messages))
 	for _, g := range []vectors.Guarantee{vectors.Bookmarks, vectors.Replies, vectors.SameInstant, vectors.DurableAppends} {
-		require.Equal(t, driver.NotTested, status(report, g), g)
+		require.Equal(t, play.NotTested, status(report, g), g)
 	}
 	require.Equal(t, 1, report.LeftOut)
 	require.Contains(t, report.String(), "does not declare bookmarks, snapshots, recreate,")
@@ -83,12 +86,12 @@ func TestUndeclaredFeaturesAreNotTested(t *testing.T) {
 
 func TestEmptyDeclarationsDoNotPass(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
-	report := run(t, cases, driver.Options{}, altered(t, func(_ adapter.Request, r *adapter.Reply) { r.Reached = false }))
-	require.Equal(t, driver.VerdictUndecided, report.Verdict)
+	report := run(t, cases, play.Options{}, altered(t, func(_ adapter.Request, r *adapter.Reply) { r.Reached = false }))
+	require.Equal(t, play.VerdictUndecided, report.Verdict)
 	require.Contains(t, report.String(), "no run has reached the fault crash")
 
 	answer := withoutFaults(t, ownReplica(t, replica.Variants{}, ""))
-	report = run(t, cases, driver.Options{}, driver.Func(func(q adapter.Request) adapter.Reply {
+	report = run(t, cases, play.Options{}, client.Func(func(q adapter.Request) adapter.Reply {
 		if q.Do == adapter.Install {
 			return adapter.Reply{Result: adapter.Refused}
 		}
@@ -132,8 +135,8 @@ func TestWrongRepliesAreViolations(t *testing.T) {
 			}
 		},
 	} {
-		report := run(t, cases, driver.Options{Waive: driver.Waivable}, withoutFaults(t, altered(t, alter)))
-		require.Equal(t, driver.VerdictFail, report.Verdict, symptom)
+		report := run(t, cases, play.Options{Waive: play.Waivable}, withoutFaults(t, altered(t, alter)))
+		require.Equal(t, play.VerdictFail, report.Verdict, symptom)
 		require.Len(t, report.Kinds, 1, report.String())
 		require.Equal(t, symptom, report.Kinds[0].Shortest.Symptom)
 	}
@@ -152,39 +155,39 @@ func TestMissingFieldsAreErrors(t *testing.T) {
 		`needs the field "start"`: func(r *adapter.Reply) { r.Start = nil },
 	} {
 		a := withoutFaults(t, altered(t, func(_ adapter.Request, r *adapter.Reply) { alter(r) }))
-		declared, err := driver.Hello(t.Context(), a)
+		declared, err := client.Hello(t.Context(), a)
 		require.NoError(t, err)
-		_, err = driver.Run(t.Context(), []driver.Adapter{a}, declared, cases, driver.Options{})
+		_, err = driver.Run(t.Context(), []client.Adapter{a}, declared, cases, play.Options{}, nil)
 		require.ErrorContains(t, err, want)
 	}
 }
 
 // A replica whose every snapshot install fails must still get the faults of the steps that follow one.
 func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
-	cases := slices.DeleteFunc(load(t, storedCases), func(c driver.Case) bool {
+	cases := slices.DeleteFunc(load(t, storedCases), func(c play.Case) bool {
 		return c.Suite != vectors.PurgeSuite || c.Steps[1].Action != vectors.Install
 	})
 	require.NotEmpty(t, cases)
-	report := run(t, cases, driver.Options{}, altered(t, func(q adapter.Request, r *adapter.Reply) {
+	report := run(t, cases, play.Options{}, altered(t, func(q adapter.Request, r *adapter.Reply) {
 		if q.Do == adapter.Install {
 			r.Result = adapter.Error
 		}
 	}))
-	require.Equal(t, driver.Violated, status(report, vectors.Opens))
+	require.Equal(t, play.Violated, status(report, vectors.Opens))
 	require.Positive(t, report.Blocked)
 	require.Positive(t, report.Faults[0].Runs)
 }
 
 // listing is the options of a run whose failures are written to a list.
-var listing = driver.Options{ListsFailures: true}
+var listing = play.Options{ListsFailures: true}
 
 // knownFailures writes the failures of a report as an editor on Windows would, and reads them again.
-func knownFailures(t *testing.T, report *driver.Report) driver.Known {
+func knownFailures(t *testing.T, report *explain.Report) play.Known {
 	var list bytes.Buffer
-	require.NoError(t, driver.WriteKnown(&list, []*driver.Report{report}))
+	require.NoError(t, play.WriteKnown(&list, report.Outcome))
 	file := filepath.Join(t.TempDir(), "known.txt")
 	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(list.String(), "\n", "\r\n")), 0o666))
-	known, err := driver.ReadKnown(file)
+	known, err := play.ReadKnown(file)
 	require.NoError(t, err)
 	return known
 }
@@ -193,37 +196,37 @@ func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	old := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes")), adapter.PowerLoss)
 	first := run(t, cases, listing, old)
-	require.Equal(t, driver.VerdictFail, first.Verdict)
+	require.Equal(t, play.VerdictFail, first.Verdict)
 
 	known := knownFailures(t, first)
-	options := driver.Options{Known: known}
+	options := play.Options{Known: known}
 
 	again := run(t, cases, options, old)
-	require.Equal(t, driver.VerdictPass, again.Verdict)
+	require.Equal(t, play.VerdictPass, again.Verdict)
 	require.Contains(t, again.String(), "violated (known)")
 
 	fixed := run(t, cases, options, without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.PowerLoss))
-	require.Equal(t, driver.VerdictPass, fixed.Verdict)
+	require.Equal(t, play.VerdictPass, fixed.Verdict)
 	require.Equal(t, len(known), fixed.Fixed)
 
 	other := run(t, cases, options, withoutFaults(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync")))
-	require.Equal(t, driver.VerdictFail, other.Verdict)
+	require.Equal(t, play.VerdictFail, other.Verdict)
 }
 
 // hangsInRecovery is an adapter whose every recovery times out.
-type hangsInRecovery struct{ driver.Func }
+type hangsInRecovery struct{ client.Func }
 
 func (h hangsInRecovery) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	if q.Do == adapter.Recover {
-		return adapter.Reply{}, &driver.TimeoutError{Request: q.Do, After: time.Second}
+		return adapter.Reply{}, &client.TimeoutError{Request: q.Do, After: time.Second}
 	}
 	return h.Func.Ask(ctx, q)
 }
 
 func TestTimeoutsLeaveTheRunUndecided(t *testing.T) {
 	a := hangsInRecovery{ownReplica(t, replica.Variants{}, "")}
-	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), driver.Options{}, a)
-	require.Equal(t, driver.VerdictUndecided, report.Verdict)
+	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), play.Options{}, a)
+	require.Equal(t, play.VerdictUndecided, report.Verdict)
 	require.Contains(t, report.Undecided[0], `purge-009, step 5: no reply to "recover" within 1s; the requests were: append`)
 	require.Contains(t, report.Undecided, "1 of the cases did not run after 3 timeouts", "the fifth needs a re-creation")
 }
@@ -238,15 +241,15 @@ func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
 		}
 	})
 	known := knownFailures(t, run(t, cases, listing, a))
-	report := run(t, cases, driver.Options{Known: known}, a)
+	report := run(t, cases, play.Options{Known: known}, a)
 	require.Positive(t, report.Blocked)
-	require.Equal(t, driver.VerdictUndecided, report.Verdict, report.String())
+	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
 }
 
 func TestExitNamesTheCauseBeforeAStackDump(t *testing.T) {
 	const script = `exec 3>&1 >&2; echo starting; echo 'panic: disk on fire'; yes 'goroutine 7 [select]:' | head -n 2000; exit 2`
-	process := &driver.Process{Command: []string{"sh", "-c", script}, Timeout: time.Minute}
-	_, err := driver.Hello(t.Context(), process)
+	process := &client.Process{Command: []string{"sh", "-c", script}, Timeout: time.Minute}
+	_, err := client.Hello(t.Context(), process)
 	require.ErrorContains(t, err, ": panic: disk on fire")
 	require.NotContains(t, err.Error(), "goroutine")
 }
@@ -259,8 +262,8 @@ func TestFailureThatDoesNotRecurGetsNoCause(t *testing.T) {
 		}
 		interrupted = interrupted || r.Reached && q.Fault.Call > 0
 	})
-	report := run(t, stored(t, "delete-records-010"), driver.Options{FailFast: true}, failsOnce)
-	require.Equal(t, driver.VerdictFail, report.Verdict)
+	report := run(t, stored(t, "delete-records-010"), play.Options{FailFast: true}, failsOnce)
+	require.Equal(t, play.VerdictFail, report.Verdict)
 	require.Equal(t, []string{""}, causes(report), report.String())
 	require.Contains(t, report.String(), "a second run did not fail in this way")
 }

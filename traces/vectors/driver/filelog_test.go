@@ -12,7 +12,7 @@ import (
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
 )
 
 // A trait is a bug of a fileLog, or a choice of its design.
@@ -279,12 +279,12 @@ func (l *fileLog) answer(q adapter.Request, other *fileLog, reply *adapter.Reply
 	return err
 }
 
-func fileAdapter(traits ...trait) driver.Func {
+func fileAdapter(traits ...trait) client.Func {
 	logs := [2]fileLog{{traits: traits}, {traits: traits}}
 	return func(q adapter.Request) adapter.Reply {
 		l, reply := &logs[q.Replica], adapter.Reply{Result: adapter.OK}
 		if q.Do == adapter.Hello {
-			reply.Suites = driver.Suites
+			reply.Suites = client.Suites
 			reply.Features = []adapter.Feature{
 				adapter.Directory, adapter.SurvivesErrors, adapter.Bookmarks, adapter.Snapshots, adapter.Recreation, adapter.DurableAppends,
 			}

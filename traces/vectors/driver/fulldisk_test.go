@@ -9,16 +9,18 @@ import (
 	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // onAFullDisk returns the options of a run that adds the cases on a full disk.
-func onAFullDisk(waive ...vectors.Guarantee) driver.Options {
-	return driver.Options{Waive: waive, Smoke: true, FullDisk: true}
+func onAFullDisk(waive ...vectors.Guarantee) play.Options {
+	return play.Options{Waive: waive, Smoke: true, FullDisk: true}
 }
 
 // runOnAFullDisk runs testdata/logs/segments.py. Only the recovery of the generated case has faults.
-func runOnAFullDisk(t *testing.T, arguments string, o driver.Options) *driver.Report {
+func runOnAFullDisk(t *testing.T, arguments string, o play.Options) *explain.Report {
 	suite.Integration(t)
 	needFUSE(t)
 	o.Waive = append(o.Waive, vectors.FailedFsync)
@@ -28,9 +30,9 @@ func runOnAFullDisk(t *testing.T, arguments string, o driver.Options) *driver.Re
 func TestLogWithABallastFreesAFullDisk(t *testing.T) {
 	for _, design := range []string{"30 refuses-pages", "16384"} {
 		report := runOnAFullDisk(t, design+" frees has-ballast", onAFullDisk())
-		require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
-		require.Equal(t, driver.Held, status(report, vectors.OpensWhenFull))
-		require.Equal(t, driver.Held, status(report, vectors.FreesWhenFull))
+		require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+		require.Equal(t, play.Held, status(report, vectors.OpensWhenFull))
+		require.Equal(t, play.Held, status(report, vectors.FreesWhenFull))
 	}
 }
 
@@ -41,10 +43,10 @@ func TestGuaranteesOfTheFullDiskCanBeWaived(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		"the disk has no room for write note in recover", "the disk has no room for write <n>.seg in deleteRecords",
 	}, causes(report))
-	require.Equal(t, driver.VerdictPass, runOnAFullDisk(t, log, onAFullDisk(vectors.OpensWhenFull, vectors.FreesWhenFull)).Verdict)
+	require.Equal(t, play.VerdictPass, runOnAFullDisk(t, log, onAFullDisk(vectors.OpensWhenFull, vectors.FreesWhenFull)).Verdict)
 
-	without := runOnAFullDisk(t, log, driver.Options{Smoke: true})
-	require.Equal(t, driver.VerdictPass, without.Verdict)
+	without := runOnAFullDisk(t, log, play.Options{Smoke: true})
+	require.Equal(t, play.VerdictPass, without.Verdict)
 	require.NotContains(t, without.String(), "full")
 }
 
@@ -55,7 +57,7 @@ func TestNoWaiverExcusesALossOnTheFullDisk(t *testing.T) {
 		"30 erases-when-full":          vectors.Messages,
 	} {
 		t.Run(log, func(t *testing.T) {
-			report := runOnAFullDisk(t, log, onAFullDisk(driver.Waivable...))
+			report := runOnAFullDisk(t, log, onAFullDisk(play.Waivable...))
 			require.Contains(t, violated(report), want, report.String())
 			for _, k := range report.Kinds {
 				require.Equal(t, []string{"full-disk"}, k.Faults, report.String())
@@ -66,7 +68,7 @@ func TestNoWaiverExcusesALossOnTheFullDisk(t *testing.T) {
 
 func TestRemovalThatNeverFreesSpaceIsNotTested(t *testing.T) {
 	report := runOnAFullDisk(t, "1000000 has-ballast", onAFullDisk())
-	require.Equal(t, driver.NotTested, status(report, vectors.FreesWhenFull), report.String())
+	require.Equal(t, play.NotTested, status(report, vectors.FreesWhenFull), report.String())
 	require.Contains(t, report.String(), "; no removal has freed a full disk")
 }
 
@@ -76,14 +78,14 @@ func TestReplicaNeedsItsReserveOnAFullDisk(t *testing.T) {
 	o.TrustsPowerLoss = true
 	for _, name := range []string{"purge-009", "delete-records-013"} {
 		report := run(t, stored(t, name), o, ownReplica(t, replica.Variants{}, ""))
-		require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
-		require.Equal(t, driver.Held, status(report, vectors.OpensWhenFull))
-		require.Equal(t, driver.Held, status(report, vectors.FreesWhenFull))
+		require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+		require.Equal(t, play.Held, status(report, vectors.OpensWhenFull))
+		require.Equal(t, play.Held, status(report, vectors.FreesWhenFull))
 
 		// Another program has taken the ballast.
 		const ballastBytes = 64 << 10
 		log := ownReplica(t, replica.Variants{}, "")
-		report = run(t, stored(t, name), o, driver.Func(func(q adapter.Request) adapter.Reply {
+		report = run(t, stored(t, name), o, client.Func(func(q adapter.Request) adapter.Reply {
 			reply := log(q)
 			if reply.Used != nil {
 				*reply.Used -= ballastBytes

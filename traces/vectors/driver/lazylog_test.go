@@ -8,7 +8,8 @@ import (
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // lazyLog promises as little as the waivers allow. It changes one message in each call, syncs only in a
@@ -63,14 +64,14 @@ func (l *lazyLog) losePower() {
 	l.now, l.synced = kept, kept
 }
 
-func lazyAdapter() driver.Func {
+func lazyAdapter() client.Func {
 	var logs [2]lazyLog
 	return func(q adapter.Request) adapter.Reply {
 		l, reply := &logs[q.Replica], adapter.Reply{Result: adapter.OK}
 		l.fault, l.calls = q.Fault, 0
 		switch q.Do {
 		case adapter.Hello:
-			reply.Suites = driver.Suites
+			reply.Suites = client.Suites
 			reply.Features = []adapter.Feature{
 				adapter.Bookmarks, adapter.Snapshots, adapter.Recreation, adapter.CrashPoints, adapter.PowerLoss, adapter.JournalLoss,
 			}
@@ -110,15 +111,15 @@ func lazyAdapter() driver.Func {
 }
 
 // checkLazyLog requires that the log passes with its waivers, and needs each of them.
-func checkLazyLog(t *testing.T, cases []driver.Case) {
+func checkLazyLog(t *testing.T, cases []play.Case) {
 	waived := []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant}
-	report := run(t, cases, driver.Options{Waive: waived}, lazyAdapter())
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report := run(t, cases, play.Options{Waive: waived}, lazyAdapter())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	for _, g := range waived {
-		require.Equal(t, driver.Waived, status(report, g), g)
+		require.Equal(t, play.Waived, status(report, g), g)
 	}
 
-	report = run(t, quick(cases), driver.Options{}, lazyAdapter())
-	require.Equal(t, driver.VerdictFail, report.Verdict)
-	require.Equal(t, driver.Held, status(report, vectors.Messages), "a case goes on after an outcome with needs")
+	report = run(t, quick(cases), play.Options{}, lazyAdapter())
+	require.Equal(t, play.VerdictFail, report.Verdict)
+	require.Equal(t, play.Held, status(report, vectors.Messages), "a case goes on after an outcome with needs")
 }

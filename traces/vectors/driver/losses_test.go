@@ -13,13 +13,15 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // recoveredLengths runs a log that writes some unsynced files before each op, as a thread might. It returns the lengths
 // that the log's own file has had at a recovery.
 func recoveredLengths(t *testing.T, hints func() []string) (lengths []int64) {
 	log, dir := fileAdapter(appendsState), ""
-	report := driver.RunAsConcurrent(t, driver.Func(func(q adapter.Request) adapter.Reply {
+	report := driver.RunAsConcurrent(t, client.Func(func(q adapter.Request) adapter.Reply {
 		switch q.Do {
 		case adapter.Open:
 			dir = q.Dir
@@ -33,7 +35,7 @@ func recoveredLengths(t *testing.T, hints func() []string) (lengths []int64) {
 		}
 		return log(q)
 	}), stored(t, "delete-records-002")[0])
-	require.Equal(t, driver.Held, status(report, vectors.TornWrites), report.String())
+	require.Equal(t, play.Held, status(report, vectors.TornWrites), report.String())
 	return lengths
 }
 

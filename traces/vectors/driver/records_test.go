@@ -13,7 +13,8 @@ import (
 
 	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // These tests run the broken and the correct logs of testdata/logs/records.py. It is a process, so the driver sees its threads.
@@ -34,17 +35,17 @@ func pythonLog(t *testing.T, name, switches string) []string {
 }
 
 // runRecordLog runs the case of delete-records with the given number.
-func runRecordLog(t *testing.T, number, switches string, o driver.Options) *driver.Report {
+func runRecordLog(t *testing.T, number, switches string, o play.Options) *explain.Report {
 	suite.Integration(t)
 	needFUSE(t)
 	return runCommand(t, stored(t, "delete-records-"+number), o, recordLog(t, switches)...)
 }
 
-func waiving(guarantees ...vectors.Guarantee) driver.Options {
-	return driver.Options{Waive: guarantees}
+func waiving(guarantees ...vectors.Guarantee) play.Options {
+	return play.Options{Waive: guarantees}
 }
 
-func causes(r *driver.Report) (list []string) {
+func causes(r *explain.Report) (list []string) {
 	for _, k := range r.Kinds {
 		list = append(list, k.Cause)
 	}
@@ -68,8 +69,8 @@ func TestEachBugHasOneCauseWhateverIsWaived(t *testing.T) {
 		"zero-tail acks-failed-op": {zeroedWrite, ignoredError},
 	} {
 		t.Run(switches, func(t *testing.T) {
-			report := runRecordLog(t, "002", switches, waiving(driver.Waivable...))
-			require.Equal(t, driver.VerdictFail, report.Verdict)
+			report := runRecordLog(t, "002", switches, waiving(play.Waivable...))
+			require.Equal(t, play.VerdictFail, report.Verdict)
 			require.Equal(t, want, causes(report), report.String())
 		})
 	}
@@ -84,8 +85,8 @@ func TestPowerLossThatEqualsAnEarlierCrashHasItsCause(t *testing.T) {
 
 // A kill before the thread's write fails in the same way, so no fsync would help.
 func TestInterruptedThreadLacksNoFsync(t *testing.T) {
-	report := runRecordLog(t, "002", "counts-in-thread", waiving(driver.Waivable...))
-	require.Equal(t, driver.VerdictFail, report.Verdict)
+	report := runRecordLog(t, "002", "counts-in-thread", waiving(play.Waivable...))
+	require.Equal(t, play.VerdictFail, report.Verdict)
 	require.NotContains(t, report.String(), "before an fsync has made it durable")
 	require.NotContains(t, report.String(), "  missing   an fsync")
 }
@@ -96,14 +97,14 @@ func TestCorrectLogsPass(t *testing.T) {
 			report := runRecordLog(t, "002", switches, waiving())
 			require.Regexp(t, "verdict    pass, with the crash states of ext4; (.*; )?no append has created a further file; no removal has freed a file\n", report.String())
 			require.Equal(t, switches == "short-messages", strings.Contains(report.String(), "; no message has crossed a page;"))
-			require.Equal(t, driver.Held, status(report, vectors.DurableAppends))
+			require.Equal(t, play.Held, status(report, vectors.DurableAppends))
 			require.Equal(t, switches == "short-messages", report.ShortMessagesOnly)
 		})
 	}
 	t.Run("raises-bookmark", func(t *testing.T) {
 		report := runRecordLog(t, "010", "raises-bookmark", waiving(vectors.BookmarkStays))
-		require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
-		require.Equal(t, driver.Waived, status(report, vectors.BookmarkStays))
+		require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+		require.Equal(t, play.Waived, status(report, vectors.BookmarkStays))
 	})
 }
 
@@ -113,7 +114,7 @@ func TestLongMessageBindsUnlessItIsRefused(t *testing.T) {
 		"exits-in-long-append": vectors.Opens, "exits-at-long-record": vectors.Opens, "drops-long-record": vectors.DurableAppends,
 	} {
 		t.Run(switches, func(t *testing.T) {
-			report := runRecordLog(t, "002", switches, waiving(driver.Waivable...))
+			report := runRecordLog(t, "002", switches, waiving(play.Waivable...))
 			require.Equal(t, want, report.Kinds[0].Shortest.Guarantee, report.String())
 			require.Equal(t, []string{"a message is longer than a page"}, causes(report), report.String())
 			require.False(t, report.ShortMessagesOnly)
@@ -123,17 +124,17 @@ func TestLongMessageBindsUnlessItIsRefused(t *testing.T) {
 
 func TestDurabilityIsHeldOnlyAfterFaultsInItsCalls(t *testing.T) {
 	report := runRecordLog(t, "002", "memory-only", waiving())
-	require.Equal(t, driver.VerdictUndecided, report.Verdict, report.String())
-	require.Equal(t, driver.NotTested, status(report, vectors.DurableAppends))
+	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
+	require.Equal(t, play.NotTested, status(report, vectors.DurableAppends))
 
 	// Only the recovery of this case has faults.
 	report = runRecordLog(t, "013", "", waiving())
-	require.Equal(t, driver.NotTested, status(report, vectors.DurableAppends))
-	require.Equal(t, driver.NotTested, status(report, vectors.DurableRemoval))
+	require.Equal(t, play.NotTested, status(report, vectors.DurableAppends))
+	require.Equal(t, play.NotTested, status(report, vectors.DurableRemoval))
 }
 
 func TestAcknowledgedDeletionBinds(t *testing.T) {
-	report := runRecordLog(t, "010", "acks-before-fsync", driver.Options{FailFast: true})
+	report := runRecordLog(t, "010", "acks-before-fsync", play.Options{FailFast: true})
 	require.Equal(t, []vectors.Guarantee{vectors.DurableRemoval}, violated(report), report.String())
 }
 
@@ -141,10 +142,10 @@ func TestTearThatRestsOnAnAssumptionCanBeWaived(t *testing.T) {
 	report := runRecordLog(t, "001", "short-header", waiving())
 	require.Equal(t, []vectors.Guarantee{vectors.TornWrites}, violated(report), report.String())
 	require.Contains(t, report.String(), "  assumes   longer messages put the end of a page there\n")
-	require.Equal(t, driver.VerdictPass, runRecordLog(t, "001", "short-header", waiving(vectors.TornWrites)).Verdict)
+	require.Equal(t, play.VerdictPass, runRecordLog(t, "001", "short-header", waiving(vectors.TornWrites)).Verdict)
 
 	// This log fails with and without a tear.
-	require.Equal(t, driver.NotTested, status(runRecordLog(t, "002", "never-syncs", waiving()), vectors.TornWrites))
+	require.Equal(t, play.NotTested, status(runRecordLog(t, "002", "never-syncs", waiving()), vectors.TornWrites))
 }
 
 func TestReportNamesTheChangeThatMatters(t *testing.T) {
@@ -161,17 +162,17 @@ func TestReportNamesTheChangeThatMatters(t *testing.T) {
 
 func TestKnownFailuresMatchALogWithThreads(t *testing.T) {
 	const switches = "prepares-in-thread zero-tail"
-	options := driver.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, listing))}
+	options := play.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, listing))}
 	require.NotEmpty(t, options.Known)
 	report := runRecordLog(t, "002", switches, options)
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.Zero(t, report.Fixed)
 	options.FailFast = true
-	require.Equal(t, driver.VerdictFail, runRecordLog(t, "002", switches+" acks-before-fsync", options).Verdict)
+	require.Equal(t, play.VerdictFail, runRecordLog(t, "002", switches+" acks-before-fsync", options).Verdict)
 }
 
 // saved saves the first kind of failure, and returns its directory and the text of its report.
-func saved(t *testing.T, report *driver.Report) (dir, text string) {
+func saved(t *testing.T, report *explain.Report) (dir, text string) {
 	dir = t.TempDir()
 	require.NotEmpty(t, report.Kinds, report.String())
 	require.NoError(t, report.Kinds[0].Save(dir))
@@ -181,7 +182,7 @@ func saved(t *testing.T, report *driver.Report) (dir, text string) {
 }
 
 func TestSavedDiskIsARegressionTest(t *testing.T) {
-	report := runRecordLog(t, "002", "zero-tail", driver.Options{FailFast: true})
+	report := runRecordLog(t, "002", "zero-tail", play.Options{FailFast: true})
 	for switches, want := range map[string]string{"zero-tail": `"messages": ["", ""`, "": `"messages": []`} {
 		dir, text := saved(t, report)
 		require.NotContains(t, text, "live")
@@ -197,7 +198,7 @@ func TestSavedDiskIsARegressionTest(t *testing.T) {
 }
 
 func TestFailedRepairOfATornTailIsFound(t *testing.T) {
-	report := runRecordLog(t, "064", "repair-erases", driver.Options{Waive: driver.Waivable, FailFast: true})
+	report := runRecordLog(t, "064", "repair-erases", play.Options{Waive: play.Waivable, FailFast: true})
 	require.Equal(t, []string{"a call on log fails in recover"}, causes(report), report.String())
 	require.Equal(t, "power-loss+error", report.Kinds[0].Shortest.Fault)
 	require.Equal(t, []vectors.Guarantee{vectors.Messages, vectors.DurableAppends}, violated(report), report.String())
@@ -207,21 +208,19 @@ func TestFailedRepairOfATornTailIsFound(t *testing.T) {
 
 // Only a power loss separates a record from the file that counts it, and only a power loss drops what was never synced.
 func TestProcessCrashKeepsStoresToAMapping(t *testing.T) {
-	require.Equal(t, driver.VerdictPass, runRecordLog(t, "002", "maps", waiving()).Verdict)
+	require.Equal(t, play.VerdictPass, runRecordLog(t, "002", "maps", waiving()).Verdict)
 	for _, switches := range []string{"maps never-syncs", "maps counts-records", "maps maps-with-dsync"} {
-		report := runRecordLog(t, "002", switches, waiving(driver.Waivable...))
+		report := runRecordLog(t, "002", switches, waiving(play.Waivable...))
 		require.Equal(t, []string{unsyncedWrite}, causes(report), report.String())
 		require.NotContains(t, report.Kinds[0].Faults, "crash", report.String())
 		require.NotContains(t, report.Kinds[0].Faults, "crash-between-steps", report.String())
-		require.Equal(t, report.String(), runRecordLog(t, "002", switches, waiving(driver.Waivable...)).String())
+		require.Equal(t, report.String(), runRecordLog(t, "002", switches, waiving(play.Waivable...)).String())
 	}
 }
 
 func TestFailuresThatOneFsyncRemovesFormOneGroup(t *testing.T) {
-	require.Equal(t, driver.VerdictPass, runRecordLog(t, "002", "indexes-at-open", waiving()).Verdict)
-	var found []string
-	o := driver.Options{Found: func(k driver.Kind) { found = append(found, k.Cause) }}
-	report := runCommand(t, stored(t, "delete-records-002", "delete-records-030"), o, recordLog(t, "trusts-cache indexes-at-open")...)
+	require.Equal(t, play.VerdictPass, runRecordLog(t, "002", "indexes-at-open", waiving()).Verdict)
+	report, found := runPrinting(t, stored(t, "delete-records-002", "delete-records-030"), play.Options{}, recordLog(t, "trusts-cache indexes-at-open")...)
 	require.Greater(t, len(found), 1, "the failures must differ until the repair is tried")
 	require.Len(t, report.Kinds, 1, report.String())
 	require.Contains(t, report.String(), "  missing   in the recovery or a later request, an fsync of log after")
@@ -229,15 +228,15 @@ func TestFailuresThatOneFsyncRemovesFormOneGroup(t *testing.T) {
 
 // Release 0.5.0 wrote the list.
 func TestReleasedListOfKnownFailuresMatches(t *testing.T) {
-	known, err := driver.ReadKnown("testdata/released/known.txt")
+	known, err := play.ReadKnown("testdata/released/known.txt")
 	require.NoError(t, err)
-	report := runRecordLog(t, "002", "zero-tail acks-failed-op", driver.Options{Known: known})
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report := runRecordLog(t, "002", "zero-tail acks-failed-op", play.Options{Known: known})
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.Zero(t, report.Fixed)
 }
 
 func TestNoFsyncIsAskedForBeforeAChangeThatDoesNotMatter(t *testing.T) {
-	report := runRecordLog(t, "002", "zero-tail hints-before-fsync", waiving(driver.Waivable...))
+	report := runRecordLog(t, "002", "zero-tail hints-before-fsync", waiving(play.Waivable...))
 	require.Equal(t, []string{zeroedWrite}, causes(report), report.String())
 	require.NotContains(t, report.String(), "missing")
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // manualLog applies ops as docs/vector-adapter.md defines them. It shares nothing with the specification.
@@ -45,7 +45,7 @@ func (l manualLog) shows(o vectors.Outcome) bool {
 
 // checkRedo requires that the ops of each outcome bring every log that can show it up to date. A log does not
 // show its generation, so each one since the last checkpoint that has had the outcome's messages is tried.
-func checkRedo(t *testing.T, c driver.Case) {
+func checkRedo(t *testing.T, c play.Case) {
 	now := manualLog{incarnation: 1, bookmark: -1}
 	window := []manualLog{now}
 	for i, s := range c.Steps {

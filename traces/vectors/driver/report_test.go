@@ -8,16 +8,16 @@ import (
 
 	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // runAndCompare runs testdata/logs/segments.py, and requires that the report has each failure that was printed before.
-func runAndCompare(t *testing.T, number, arguments string, waive ...vectors.Guarantee) *driver.Report {
+func runAndCompare(t *testing.T, number, arguments string, waive ...vectors.Guarantee) *explain.Report {
 	suite.Integration(t)
 	needFUSE(t)
-	var printed []driver.Kind
-	o := driver.Options{Waive: waive, Smoke: true, Found: func(k driver.Kind) { printed = append(printed, k) }}
-	report := runCommand(t, stored(t, "delete-records-"+number), o, pythonLog(t, "segments.py", arguments)...)
+	o := play.Options{Waive: waive, Smoke: true}
+	report, printed := runPrinting(t, stored(t, "delete-records-"+number), o, pythonLog(t, "segments.py", arguments)...)
 	for _, k := range printed {
 		require.Contains(t, report.String(), k.Cause)
 		require.Contains(t, report.String(), k.Shortest.Symptom)
@@ -39,13 +39,13 @@ func TestSuppliedFsyncDoesNotHideAnIgnoredError(t *testing.T) {
 func TestLogMaySurviveOnlyKills(t *testing.T) {
 	report := runAndCompare(t, "064", "1000000 kills-only")
 	require.Contains(t, report.String(), "verdict    pass, with kills and failed calls, but no power loss;")
-	require.Equal(t, driver.Held, status(report, vectors.DurableAppends))
-	require.Equal(t, driver.NotTested, status(report, vectors.FailedFsync))
+	require.Equal(t, play.Held, status(report, vectors.DurableAppends))
+	require.Equal(t, play.NotTested, status(report, vectors.FailedFsync))
 
 	// A kill between two writes tears a record too.
 	report = runAndCompare(t, "064", "1000000 kills-only repairs-in-place")
-	require.Equal(t, driver.VerdictFail, report.Verdict)
-	require.Equal(t, "crash+crash", report.Kinds[slices.IndexFunc(report.Kinds, func(k driver.Kind) bool {
+	require.Equal(t, play.VerdictFail, report.Verdict)
+	require.Equal(t, "crash+crash", report.Kinds[slices.IndexFunc(report.Kinds, func(k explain.Kind) bool {
 		return k.Cause == "recover is interrupted after rename <n>.seg"
 	})].Shortest.Fault)
 }

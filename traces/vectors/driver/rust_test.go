@@ -12,7 +12,7 @@ import (
 
 	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // cargo runs a command of Cargo or of the crate that must succeed, and returns its standard output.
@@ -80,20 +80,20 @@ func TestRustExample(t *testing.T) {
 			cases := sample(13, quick(generated(t, words[0])))
 			// These show the bugs that a sample can miss.
 			for _, extra := range only(words[0], append(load(t, storedCases), stored(t, "delete-records-030")...)) {
-				if !slices.ContainsFunc(cases, func(c driver.Case) bool { return c.Name == extra.Name }) {
+				if !slices.ContainsFunc(cases, func(c play.Case) bool { return c.Name == extra.Name }) {
 					cases = append(cases, extra)
 				}
 			}
-			slices.SortFunc(cases, func(a, b driver.Case) int { return strings.Compare(a.Name, b.Name) })
+			slices.SortFunc(cases, func(a, b play.Case) int { return strings.Compare(a.Name, b.Name) })
 			dir := t.TempDir()
 			for _, c := range cases {
 				file := c.Name + vectors.Extension + ".gz"
 				require.NoError(t, os.Symlink(filepath.Join(cacheDir(), file), filepath.Join(dir, file)))
 			}
-			var options driver.Options
+			var options play.Options
 			command := []string{filepath.Join(target, "debug", "adapter")}
 			for _, word := range words[1:] {
-				if g := vectors.Guarantee(word); slices.Contains(driver.Waivable, g) {
+				if g := vectors.Guarantee(word); slices.Contains(play.Waivable, g) {
 					options.Waive = append(options.Waive, g)
 				} else {
 					command = append(command, word)
@@ -104,7 +104,7 @@ func TestRustExample(t *testing.T) {
 			// The last rows are failed-fsync and torn-writes, which only the driver's disk tests.
 			rows := tableRows(t, report.String())
 			require.Equal(t, rows[:len(rows)-2], tableRows(t, inRust))
-			broken := slices.ContainsFunc(report.Guarantees, func(row driver.Row) bool { return row.Broken > 0 })
+			broken := slices.ContainsFunc(report.Guarantees, func(row play.Row) bool { return row.Broken > 0 })
 			require.Equal(t, len(words) > 1, broken, "the sample must show the bug\n%s", report)
 		})
 	}

@@ -9,11 +9,12 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // damagedBy returns an adapter whose views have a wrong bookmark from the first request of a run that damages selects.
-func damagedBy(a driver.Func, damages func(adapter.Request, adapter.Reply) bool) driver.Func {
+func damagedBy(a client.Func, damages func(adapter.Request, adapter.Reply) bool) client.Func {
 	damaged := false
 	return func(q adapter.Request) adapter.Reply {
 		reply := a(q)
@@ -26,9 +27,9 @@ func damagedBy(a driver.Func, damages func(adapter.Request, adapter.Reply) bool)
 }
 
 // firstFailure returns the failure at which a run on one case stops.
-func firstFailure(t *testing.T, name string, a driver.Adapter) driver.Failure {
-	report := run(t, stored(t, name), driver.Options{Waive: driver.Waivable, FailFast: true}, a)
-	require.Equal(t, driver.VerdictFail, report.Verdict, report.String())
+func firstFailure(t *testing.T, name string, a client.Adapter) play.Failure {
+	report := run(t, stored(t, name), play.Options{Waive: play.Waivable, FailFast: true}, a)
+	require.Equal(t, play.VerdictFail, report.Verdict, report.String())
 	return report.Kinds[0].Shortest
 }
 
@@ -101,7 +102,7 @@ func TestFailureIsShrunk(t *testing.T) {
 
 func TestFailureWithoutAFaultComesFirst(t *testing.T) {
 	log := withoutFaults(t, ownReplica(t, replica.Variants{}, ""))
-	report := run(t, stored(t, "delete-records-010", "delete-records-013"), driver.Options{}, driver.Func(func(q adapter.Request) adapter.Reply {
+	report := run(t, stored(t, "delete-records-010", "delete-records-013"), play.Options{}, client.Func(func(q adapter.Request) adapter.Reply {
 		reply := log(q)
 		if q.Do == adapter.Recover {
 			reply.Result = adapter.Error
@@ -116,8 +117,8 @@ func TestFailureWithoutAFaultComesFirst(t *testing.T) {
 
 func TestFailFastStopsAtTheFirstNewFailure(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
-	report := run(t, cases, driver.Options{FailFast: true}, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes"))
-	require.Equal(t, driver.VerdictFail, report.Verdict)
+	report := run(t, cases, play.Options{FailFast: true}, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes"))
+	require.Equal(t, play.VerdictFail, report.Verdict)
 	require.Equal(t, 1, report.Cases)
 	require.Zero(t, report.Faults[0].Runs)
 	require.Empty(t, report.Undecided)
@@ -126,9 +127,9 @@ func TestFailFastStopsAtTheFirstNewFailure(t *testing.T) {
 // A case of an earlier release has no faults in its appends.
 func TestReleasedCaseRuns(t *testing.T) {
 	cases := load(t, "testdata/released")
-	report := run(t, cases, driver.Options{}, ownReplica(t, replica.Variants{}, ""))
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report := run(t, cases, play.Options{}, ownReplica(t, replica.Variants{}, ""))
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	needFUSE(t)
-	report = run(t, cases, driver.Options{}, fileAdapter())
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	report = run(t, cases, play.Options{}, fileAdapter())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 }

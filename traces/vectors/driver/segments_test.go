@@ -8,14 +8,15 @@ import (
 
 	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // runSegmentLog makes a smoke run of testdata/logs/segments.py on the case of delete-records with the given number.
-func runSegmentLog(t *testing.T, number, arguments string) *driver.Report {
+func runSegmentLog(t *testing.T, number, arguments string) *explain.Report {
 	suite.Integration(t)
 	needFUSE(t)
-	o := driver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: 4 << 20}
+	o := play.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: 4 << 20}
 	return runCommand(t, stored(t, "delete-records-"+number), o, pythonLog(t, "segments.py", arguments)...)
 }
 
@@ -25,7 +26,7 @@ func TestEachKindOfSegmentRolls(t *testing.T) {
 	for _, design := range []string{"1000 counts", "65536 limits-messages", "2048 rolls-at-open", "2048 rolls-at-deletion"} {
 		t.Run(design, func(t *testing.T) {
 			report := runSegmentLog(t, "002", design)
-			require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+			require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 			require.NotNil(t, report.Filling, report.String())
 			require.False(t, report.NeverRolled)
 			require.Equal(t, []string{unsyncedSegment}, causes(runSegmentLog(t, "002", design+" unsynced-roll")))
@@ -37,11 +38,9 @@ func TestEachKindOfSegmentRolls(t *testing.T) {
 func TestUnsyncedRollIsOneKindOfFailure(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	var printed []driver.Kind
-	o := driver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
-	o.Found = func(k driver.Kind) { printed = append(printed, k) }
+	o := play.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
 	cases := stored(t, "delete-records-010", "delete-records-062")
-	report := runCommand(t, cases, o, pythonLog(t, "segments.py", "40 unsynced-roll")...)
+	report, printed := runPrinting(t, cases, o, pythonLog(t, "segments.py", "40 unsynced-roll")...)
 	require.Equal(t, []string{unsyncedSegment}, causes(report), report.String())
 	require.Greater(t, len(printed), 1)
 	for _, k := range printed {
@@ -59,7 +58,7 @@ func TestSegmentOfTheLimitsSizeRolls(t *testing.T) {
 
 func TestFilledSegmentIsRemoved(t *testing.T) {
 	report := runSegmentLog(t, "010", "65536 frees")
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.False(t, report.NeverFreed)
 
 	// The message that this log loses is in the old segment only if that had room for the case's first append.
@@ -72,12 +71,12 @@ func TestSegmentThatACheckpointRemovesGetsFaults(t *testing.T) {
 	needFUSE(t)
 	// Case 062 has the same situations in fewer steps, but removes nothing before its checkpoints.
 	cases := stored(t, "delete-records-010", "delete-records-062", "delete-records-108")
-	o := driver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
-	smoke := func(switches string) *driver.Report {
+	o := play.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
+	smoke := func(switches string) *explain.Report {
 		return runCommand(t, cases, o, pythonLog(t, "segments.py", "2048 frees-at-checkpoint "+switches)...)
 	}
 	report := smoke("")
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.NotContains(t, report.String(), "removal of a segment")
 	require.Equal(t, []string{"checkpoint is interrupted after rename <n>.seg"}, causes(smoke("leaves-trash")))
 
@@ -96,7 +95,7 @@ func TestPurgeRemovesTheFilling(t *testing.T) {
 	needFUSE(t)
 	o := onAFullDisk(vectors.FailedFsync, vectors.FreesWhenFull)
 	report := runCommand(t, stored(t, "purge-017"), o, pythonLog(t, "segments.py", "2048 purges")...)
-	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.NotNil(t, report.Filling)
 
 	o.FullDisk, o.FailFast = false, true
@@ -116,7 +115,7 @@ func TestPassSaysThatNoSegmentHasRolled(t *testing.T) {
 	require.Nil(t, report.Filling)
 	require.Regexp(t, `verdict +pass, .*; no append has created a further file; no removal has freed a file`, report.String())
 	for _, name := range []string{"features", "segment-roll", "segment-removal"} {
-		require.True(t, slices.ContainsFunc(report.NotTested, func(g driver.Gap) bool { return g.Name == name }), name)
+		require.True(t, slices.ContainsFunc(report.NotTested, func(g play.Gap) bool { return g.Name == name }), name)
 	}
 	require.Contains(t, report.String(), "--segment-limit raises")
 }

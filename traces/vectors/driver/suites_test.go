@@ -20,6 +20,9 @@ import (
 	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
@@ -29,7 +32,7 @@ const wantDigest = "81695206832dc2e0"
 // cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
 func cacheDir() string { return suite.ToolPath("vectors-2") }
 
-func load(t *testing.T, paths ...string) []driver.Case {
+func load(t *testing.T, paths ...string) []play.Case {
 	files, err := driver.Files(paths)
 	require.NoError(t, err)
 	cases, err := driver.Load(files, func(*vectors.Case) bool { return true })
@@ -37,13 +40,13 @@ func load(t *testing.T, paths ...string) []driver.Case {
 	return cases
 }
 
-func textOf(t *testing.T, c driver.Case) string {
+func textOf(t *testing.T, c play.Case) string {
 	var text bytes.Buffer
 	require.NoError(t, c.Write(&text))
 	return text.String()
 }
 
-func digest(t *testing.T, cases []driver.Case) string {
+func digest(t *testing.T, cases []play.Case) string {
 	hash := sha256.New()
 	for _, c := range cases {
 		require.NoError(t, c.Write(hash))
@@ -52,7 +55,7 @@ func digest(t *testing.T, cases []driver.Case) string {
 }
 
 // bothSuites holds the cases of the cache once a test has read them.
-var bothSuites []driver.Case
+var bothSuites []play.Case
 
 // generate writes both suites into the cache. If deleteRecords is not empty, it is a directory that already has that suite.
 func generate(t *testing.T, deleteRecords string) {
@@ -60,7 +63,7 @@ func generate(t *testing.T, deleteRecords string) {
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(cacheDir()))
 	require.NoError(t, os.MkdirAll(cacheDir(), 0o777))
-	for _, name := range driver.Suites {
+	for _, name := range client.Suites {
 		if name == vectors.DeleteRecordsSuite && deleteRecords != "" {
 			err = os.CopyFS(cacheDir(), os.DirFS(deleteRecords))
 		} else {
@@ -86,7 +89,7 @@ func cachedBytes(t *testing.T, suite string) (total int64) {
 }
 
 // generated returns all cases of a suite.
-func generated(t *testing.T, name string) []driver.Case {
+func generated(t *testing.T, name string) []play.Case {
 	if bothSuites == nil {
 		if files, err := driver.Files([]string{cacheDir()}); err == nil {
 			bothSuites, _ = driver.Load(files, func(*vectors.Case) bool { return true })
@@ -98,17 +101,17 @@ func generated(t *testing.T, name string) []driver.Case {
 	return only(name, bothSuites)
 }
 
-func only(name string, cases []driver.Case) []driver.Case {
-	return slices.DeleteFunc(slices.Clone(cases), func(c driver.Case) bool { return c.Suite != name })
+func only(name string, cases []play.Case) []play.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c play.Case) bool { return c.Suite != name })
 }
 
-func quick(cases []driver.Case) []driver.Case {
-	return slices.DeleteFunc(slices.Clone(cases), func(c driver.Case) bool { return !c.Quick })
+func quick(cases []play.Case) []play.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c play.Case) bool { return !c.Quick })
 }
 
 // every returns every nth case.
-func every(n int, cases []driver.Case) []driver.Case {
-	var some []driver.Case
+func every(n int, cases []play.Case) []play.Case {
+	var some []play.Case
 	for i := n / 2; i < len(cases); i += n {
 		some = append(some, cases[i])
 	}
@@ -116,7 +119,7 @@ func every(n int, cases []driver.Case) []driver.Case {
 }
 
 // sample returns every nth case, or all of them in the nightly suite.
-func sample(n int, cases []driver.Case) []driver.Case {
+func sample(n int, cases []play.Case) []play.Case {
 	if suite.Exhaustive() {
 		return cases
 	}
@@ -126,11 +129,16 @@ func sample(n int, cases []driver.Case) []driver.Case {
 // testSegmentLimit keeps the search for a roll short in the logs that have none.
 const testSegmentLimit = 128 << 10
 
-func run(t *testing.T, cases []driver.Case, o driver.Options, adapters ...driver.Adapter) *driver.Report {
-	declared, err := driver.Hello(t.Context(), adapters[0])
+func run(t *testing.T, cases []play.Case, o play.Options, adapters ...client.Adapter) *explain.Report {
+	return runAnnouncing(t, cases, o, nil, adapters...)
+}
+
+// runAnnouncing passes each new kind of failure to found.
+func runAnnouncing(t *testing.T, cases []play.Case, o play.Options, found func(explain.Kind), adapters ...client.Adapter) *explain.Report {
+	declared, err := client.Hello(t.Context(), adapters[0])
 	require.NoError(t, err)
 	o.SegmentLimit = cmp.Or(o.SegmentLimit, testSegmentLimit)
-	report, err := driver.Run(t.Context(), adapters, declared, cases, o)
+	report, err := driver.Run(t.Context(), adapters, declared, cases, o, found)
 	require.NoError(t, err)
 	return report
 }
@@ -138,13 +146,20 @@ func run(t *testing.T, cases []driver.Case, o driver.Options, adapters ...driver
 // timeout is the time that an adapter has for each reply.
 const timeout = 5 * time.Minute
 
-func runCommand(t *testing.T, cases []driver.Case, o driver.Options, command ...string) *driver.Report {
-	process := &driver.Process{Command: command, Timeout: timeout}
-	defer process.Close()
-	return run(t, cases, o, process)
+func runCommand(t *testing.T, cases []play.Case, o play.Options, command ...string) *explain.Report {
+	report, _ := runPrinting(t, cases, o, command...)
+	return report
 }
 
-func ownReplica(t *testing.T, variants replica.Variants, bug string) driver.Func {
+// runPrinting also returns the kinds of failure that a user would have seen during the run.
+func runPrinting(t *testing.T, cases []play.Case, o play.Options, command ...string) (_ *explain.Report, printed []explain.Kind) {
+	process := &client.Process{Command: command, Timeout: timeout}
+	defer process.Close()
+	report := runAnnouncing(t, cases, o, func(k explain.Kind) { printed = append(printed, k) }, process)
+	return report, printed
+}
+
+func ownReplica(t *testing.T, variants replica.Variants, bug string) client.Func {
 	defects, err := defect.Parse(bug)
 	require.NoError(t, err)
 	return replay.NewVectorAdapter(variants, defects)
@@ -173,19 +188,19 @@ func TestGeneratedSuites(t *testing.T) {
 		}
 	})
 	t.Run("waivers cover a lazy log", func(t *testing.T) {
-		for _, name := range driver.Suites {
+		for _, name := range client.Suites {
 			checkLazyLog(t, sample(5, generated(t, name)))
 		}
 	})
 	t.Run("the replica passes", func(t *testing.T) {
-		for _, name := range driver.Suites {
+		for _, name := range client.Suites {
 			cases, variants := sample(59, generated(t, name)), []replica.Variants{{}}
 			if name == vectors.PurgeSuite && suite.Exhaustive() {
 				variants = append(variants, replica.Variants{InPlace: true})
 			}
 			for _, v := range variants {
-				report := run(t, cases, driver.Options{}, ownReplica(t, v, ""), ownReplica(t, v, ""))
-				require.Equal(t, driver.VerdictPass, report.Verdict, "%+v\n%s", v, report)
+				report := run(t, cases, play.Options{}, ownReplica(t, v, ""), ownReplica(t, v, ""))
+				require.Equal(t, play.VerdictPass, report.Verdict, "%+v\n%s", v, report)
 			}
 		}
 	})
@@ -200,8 +215,8 @@ func TestGeneratedSuites(t *testing.T) {
 	} {
 		t.Run(bug, func(t *testing.T) {
 			a := withoutFaults(t, ownReplica(t, replica.Variants{}, bug))
-			require.True(t, slices.ContainsFunc(quick(generated(t, name)), func(c driver.Case) bool {
-				return run(t, []driver.Case{c}, driver.Options{}, a).Verdict == driver.VerdictFail
+			require.True(t, slices.ContainsFunc(quick(generated(t, name)), func(c play.Case) bool {
+				return run(t, []play.Case{c}, play.Options{}, a).Verdict == play.VerdictFail
 			}), "the quick run passes")
 		})
 	}

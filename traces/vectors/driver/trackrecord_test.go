@@ -14,7 +14,10 @@ import (
 
 	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/driver"
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/fill"
+	"purgelab/traces/vectors/driver/play"
 )
 
 // This file compares what the vectors find in a real log with the track record. reallogs_test.go lists the logs.
@@ -70,7 +73,7 @@ const (
 	inheritedCause = `the log relies on changes of %s that an interrupted or failed request has not made durable`
 )
 
-func (b recordedBug) explains(kind driver.Kind, f driver.Failure) bool {
+func (b recordedBug) explains(kind explain.Kind, f play.Failure) bool {
 	matches := func(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
 	otherCall := func(call string) bool { return !matches(b.calls, call) }
 	return slices.Contains(b.violates, f.Guarantee) &&
@@ -84,10 +87,10 @@ func caseName(number int) string { return fmt.Sprintf("%s-%03d", vectors.DeleteR
 func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkTrackRecord(t)
 	all := generated(t, vectors.DeleteRecordsSuite)
-	runCases := func(t *testing.T, cases []driver.Case, smoke bool) *driver.Report {
-		o := driver.Options{Waive: l.waived, Smoke: smoke}
+	runCases := func(t *testing.T, cases []play.Case, smoke bool) *explain.Report {
+		o := play.Options{Waive: l.waived, Smoke: smoke}
 		if !l.largeSegments || strings.HasSuffix(t.Name(), "/sample") {
-			o.SegmentLimit = driver.DefaultSegmentLimit
+			o.SegmentLimit = fill.DefaultSegmentLimit
 		}
 		report := runCommand(t, cases, o, adapter...)
 		t.Log(report)
@@ -104,7 +107,7 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	t.Run("commands", func(t *testing.T) {
 		suite.Nightly(t)
 		for _, c := range all {
-			cases := []driver.Case{c}
+			cases := []play.Case{c}
 			if bugs := l.bugsShownBy(cases); len(bugs) > 0 {
 				kinds := l.kindsByRow(t, runCases(t, cases, false))
 				for _, b := range bugs {
@@ -135,14 +138,14 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	})
 	t.Run("long", func(t *testing.T) {
 		suite.Nightly(t)
-		long := slices.DeleteFunc(slices.Clone(all), func(c driver.Case) bool { return c.Quick })
+		long := slices.DeleteFunc(slices.Clone(all), func(c play.Case) bool { return c.Quick })
 		l.kindsByRow(t, runCases(t, every(l.stride, long), true))
 	})
 }
 
 // checkProduction requires that a smoke run rolls and removes a segment of the default size, and finds only recorded bugs.
-func (l realLog) checkProduction(t *testing.T, cases []driver.Case, adapter []string) {
-	report := runCommand(t, cases, driver.Options{Waive: l.waived, Smoke: true, SegmentLimit: driver.DefaultSegmentLimit}, adapter...)
+func (l realLog) checkProduction(t *testing.T, cases []play.Case, adapter []string) {
+	report := runCommand(t, cases, play.Options{Waive: l.waived, Smoke: true, SegmentLimit: fill.DefaultSegmentLimit}, adapter...)
 	t.Log(report)
 	require.Empty(t, report.Undecided)
 	require.NotNil(t, report.Filling)
@@ -156,9 +159,9 @@ func (l realLog) checkProduction(t *testing.T, cases []driver.Case, adapter []st
 const caseWithFullDisk = 13
 
 // checkFullDisk requires that the log needs each of its waivers on a full disk, and has only the recorded bugs there.
-func (l realLog) checkFullDisk(t *testing.T, cases []driver.Case, adapter []string) {
-	o := driver.Options{Waive: slices.Concat(l.waived, l.whenFull), Smoke: true, FullDisk: true, SegmentLimit: driver.DefaultSegmentLimit}
-	process := &driver.Process{Command: adapter, Timeout: timeout}
+func (l realLog) checkFullDisk(t *testing.T, cases []play.Case, adapter []string) {
+	o := play.Options{Waive: slices.Concat(l.waived, l.whenFull), Smoke: true, FullDisk: true, SegmentLimit: fill.DefaultSegmentLimit}
+	process := &client.Process{Command: adapter, Timeout: timeout}
 	if l.hangsWhenFull {
 		process.Timeout = 20 * time.Second
 	}
@@ -167,7 +170,7 @@ func (l realLog) checkFullDisk(t *testing.T, cases []driver.Case, adapter []stri
 	t.Log(report)
 	require.Empty(t, report.Undecided)
 	for _, g := range l.whenFull {
-		require.Equal(t, driver.Waived, status(report, g), g)
+		require.Equal(t, play.Waived, status(report, g), g)
 	}
 	l.bugs = slices.Concat(l.fullBugs, l.bugs)
 	kinds := l.kindsByRow(t, report)
@@ -177,20 +180,20 @@ func (l realLog) checkFullDisk(t *testing.T, cases []driver.Case, adapter []stri
 }
 
 // numbered returns the cases with the given numbers.
-func numbered(cases []driver.Case, numbers []int) []driver.Case {
-	return slices.DeleteFunc(slices.Clone(cases), func(c driver.Case) bool {
+func numbered(cases []play.Case, numbers []int) []play.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c play.Case) bool {
 		return !slices.ContainsFunc(numbers, func(n int) bool { return c.Name == caseName(n) })
 	})
 }
 
 // bugsShownBy returns the bugs whose commands run one of the cases.
-func (l realLog) bugsShownBy(cases []driver.Case) []recordedBug {
+func (l realLog) bugsShownBy(cases []play.Case) []recordedBug {
 	return slices.DeleteFunc(slices.Clone(l.bugs), func(b recordedBug) bool { return len(numbered(cases, []int{b.shownBy})) == 0 })
 }
 
 // checkReport requires that a run has shown each bug of its cases once, has tested each guarantee and each fault, and
 // has needed each waiver.
-func (l realLog) checkReport(t *testing.T, report *driver.Report, cases []driver.Case) {
+func (l realLog) checkReport(t *testing.T, report *explain.Report, cases []play.Case) {
 	kinds, masksTears := l.kindsByRow(t, report), false
 	for _, b := range l.bugsShownBy(cases) {
 		require.Len(t, kinds[b.row], 1, "the report must show this bug once: %s", b.row)
@@ -203,10 +206,10 @@ func (l realLog) checkReport(t *testing.T, report *driver.Report, cases []driver
 		if row.Guarantee == vectors.TornWrites && report.Smoke && l.cheap {
 			continue // only some appends of a class can be torn within a page, so the whole run decides
 		}
-		untested := row.Status == driver.NotTested || masked && row.Status == driver.Undecided
+		untested := row.Status == play.NotTested || masked && row.Status == play.Undecided
 		require.Equal(t, leftOut || masked, untested, "%s is %s", row.Guarantee, row.Status)
-		require.False(t, row.Status == driver.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)
-		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == driver.Waived, "%s is %s", row.Guarantee, row.Status)
+		require.False(t, row.Status == play.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)
+		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == play.Waived, "%s is %s", row.Guarantee, row.Status)
 	}
 	for _, f := range report.Faults {
 		require.Equal(t, f.Missing == "", f.Runs > 0, f.Fault)
@@ -214,8 +217,8 @@ func (l realLog) checkReport(t *testing.T, report *driver.Report, cases []driver
 }
 
 // kindsByRow requires that each violation is a recorded bug, and returns the kinds of failure that show each bug.
-func (l realLog) kindsByRow(t *testing.T, report *driver.Report) map[string][]driver.Kind {
-	kinds := map[string][]driver.Kind{}
+func (l realLog) kindsByRow(t *testing.T, report *explain.Report) map[string][]explain.Kind {
+	kinds := map[string][]explain.Kind{}
 	for _, kind := range report.Kinds {
 		rows := map[string]bool{}
 		for _, v := range kind.Violations {

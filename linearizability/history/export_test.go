@@ -1,3 +1,0 @@
-package history
-
-const RatioFrom = ratioFrom

@@ -1,0 +1,210 @@
+package client
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	jsonv1 "github.com/go-json-experiment/json/v1"
+
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/excerpt"
+	"purgelab/traces/vectors/adapter"
+)
+
+const (
+	// maxReplyBytes limits a reply, apart from the messages of a filling.
+	maxReplyBytes = 64 << 20
+	// exitGrace is the time that an adapter has to exit after its input has ended.
+	exitGrace = 5 * time.Second
+)
+
+// ExitError means that the adapter ended instead of replying.
+type ExitError struct {
+	Status string // such as "exit status 1"
+	Stderr string // the cause, from its standard error
+}
+
+func (e *ExitError) Error() string {
+	if e.Stderr == "" {
+		return "the adapter ended with " + e.Status
+	}
+	cause := e.Stderr
+	if !fatalMessage.MatchString(cause) { // the earlier lines are a traceback, or the log's diagnostics
+		cause = cause[strings.LastIndexByte(cause, '\n')+1:]
+	}
+	return fmt.Sprintf("the adapter ended with %s: %s", e.Status, excerpt.Message(cause))
+}
+
+// TimeoutError means that the adapter did not reply in time, and was killed.
+type TimeoutError struct {
+	Request adapter.Do
+	After   time.Duration
+}
+
+func (e *TimeoutError) Error() string {
+	return fmt.Sprintf("no reply to %q within %s", e.Request, e.After)
+}
+
+// Process is an adapter that runs as a child process. It starts at the first request, and again at the first
+// request after it has ended.
+type Process struct {
+	Command []string
+	Timeout time.Duration // for each request; the first includes the start of the process
+	Stderr  io.Writer     // if set, it gets the adapter's standard error
+
+	cmd     *exec.Cmd // nil unless the process runs
+	input   *os.File
+	output  *os.File
+	replies *bufio.Reader
+	stderr  *lastWrites
+	// FillingBytes is the room that a reply has for the messages of a filling.
+	FillingBytes int
+
+	// The goroutines of the driver's disk read these.
+	pid  atomic.Int64 // 0 unless the process runs
+	pipe replyPipe
+}
+
+// Ask implements Adapter.
+func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Reply, error) {
+	if p.cmd == nil {
+		if err := p.start(); err != nil {
+			return adapter.Reply{}, err
+		}
+		if request.Do != adapter.Hello {
+			if _, err := Hello(ctx, p); err != nil {
+				return adapter.Reply{}, err
+			}
+		}
+	}
+	line, err := p.exchange(ctx, request)
+	switch {
+	case ctx.Err() != nil:
+		p.end(0)
+		return adapter.Reply{}, ctx.Err()
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		p.end(0)
+		return adapter.Reply{}, &TimeoutError{request.Do, p.Timeout}
+	case errors.Is(err, bufio.ErrBufferFull):
+		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", (maxReplyBytes+p.FillingBytes)>>20)}
+	case err != nil:
+		return adapter.Reply{}, p.end(exitGrace)
+	}
+	if request.Do == adapter.Close || request.Do == adapter.Crash {
+		p.stderr.forget() // the adapter has survived the errors so far
+	}
+	var reply adapter.Reply
+	// jsonv1 has the rules of encoding/json, and decodes the view of a filling five times as fast.
+	if err := jsonv1.Unmarshal(line, &reply); err != nil {
+		cause := fmt.Sprintf("%v, in the line %s; other output belongs on standard error", err, excerpt.Name(string(bytes.TrimSpace(line))))
+		return adapter.Reply{}, &ProtocolError{request.Do, cause}
+	}
+	return reply, nil
+}
+
+// exchange writes a request, and returns the next line that is not empty.
+func (p *Process) exchange(ctx context.Context, request adapter.Request) ([]byte, error) {
+	text, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	input, output, deadline := p.input, p.output, time.Now().Add(p.Timeout)
+	if err := errors.Join(input.SetWriteDeadline(deadline), output.SetReadDeadline(deadline)); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = output.SetReadDeadline(time.Now()) })()
+	p.pipe.expect()
+	if _, err := input.Write(append(text, '\n')); err != nil {
+		return nil, err
+	}
+	for {
+		line, err := p.readLine()
+		if err != nil || len(bytes.TrimSpace(line)) > 0 {
+			return bytes.TrimPrefix(line, []byte("\ufeff")), err
+		}
+	}
+}
+
+// readLine returns bufio.ErrBufferFull if the line is too long.
+func (p *Process) readLine() (line []byte, err error) {
+	for {
+		part, err := p.replies.ReadSlice('\n')
+		line = append(line, part...)
+		if err != bufio.ErrBufferFull || len(line) >= maxReplyBytes+p.FillingBytes {
+			return line, err
+		}
+	}
+}
+
+func (p *Process) start() error {
+	childInput, input, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer childInput.Close()
+	output, childOutput, err := os.Pipe()
+	if err != nil {
+		return errors.Join(err, input.Close())
+	}
+	defer childOutput.Close()
+
+	stderr := &lastWrites{}
+	cmd := exec.Command(p.Command[0], p.Command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = childInput, childOutput, stderr, time.Second
+	if p.Stderr != nil {
+		cmd.Stderr = io.MultiWriter(stderr, p.Stderr)
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that the children of a script end with it
+	if err := powerfs.BetweenMounts(cmd.Start); err != nil {
+		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
+	}
+	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
+	p.replies = bufio.NewReaderSize(&p.pipe, 1<<20)
+	p.pid.Store(int64(cmd.Process.Pid))
+	conn, err := output.SyscallConn()
+	p.pipe.connect(conn)
+	return err
+}
+
+// Close ends the adapter's input, and kills it unless it exits soon.
+func (p *Process) Close() {
+	if p.cmd != nil {
+		p.end(exitGrace)
+	}
+}
+
+// end closes the adapter's input, waits until it closes its output or the grace period is over, and then
+// kills its process group.
+func (p *Process) end(grace time.Duration) *ExitError {
+	_ = p.input.Close() // the adapter may have closed its end
+	_ = p.output.SetReadDeadline(time.Now().Add(grace))
+	_, _ = io.Copy(io.Discard, p.output)
+	_ = p.output.Close()
+	// The process is not reaped yet, so its ID still names its group.
+	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
+	_ = p.cmd.Wait() // ProcessState has the outcome
+	exit := &ExitError{p.cmd.ProcessState.String(), p.stderr.cause()}
+	p.pid.Store(0)
+	p.cmd = nil
+	return exit
+}
+
+// PID returns the ID of the process, or 0 unless it runs. Any goroutine may call it.
+func (p *Process) PID() int { return int(p.pid.Load()) }
+
+// ExpectReply precedes a request, after which any goroutine may call ReplyWritten.
+func (p *Process) ExpectReply() { p.pipe.expect() }
+
+// ReplyWritten reports whether the adapter has written its reply, whether or not Ask has read it.
+func (p *Process) ReplyWritten() bool { return p.pipe.written() }

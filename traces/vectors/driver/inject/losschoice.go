@@ -1,0 +1,74 @@
+package inject
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/impl/vfs/powerfs"
+)
+
+// A LossChoice selects one of the disks of Snapshot.PowerLosses. The zero value selects the harshest.
+type LossChoice struct {
+	Index int
+	Id    LossID
+}
+
+// A LossID identifies such a disk by what it has lost, however the calls of several threads have interleaved.
+type LossID struct {
+	Changes string
+	Nth     int // among the disks that have lost such changes, from 1
+}
+
+// LossIDs returns the identity of each disk. That of the harshest is zero.
+func LossIDs(all []powerfs.Aftermath) []LossID {
+	ids, counts := make([]LossID, len(all)), map[string]int{}
+	for i := 1; i < len(all); i++ {
+		var lost []string
+		for _, change := range all[i].Loss.Lost {
+			lost = append(lost, fmt.Sprintln(change.Fate, change.Kind, FilePattern(change.Path)))
+		}
+		slices.Sort(lost)
+		changes := strings.Join(slices.Compact(lost), "") + all[i].Loss.Assumption
+		counts[changes]++
+		ids[i] = LossID{changes, counts[changes]}
+	}
+	return ids
+}
+
+// Among returns the chosen disk. If none has its identity, as when a step has been left out, its index selects one.
+func (l LossChoice) Among(all []powerfs.Aftermath) powerfs.Aftermath {
+	if l.Id != (LossID{}) {
+		if i := slices.Index(LossIDs(all), l.Id); i >= 0 {
+			return all[i]
+		}
+	}
+	return all[min(l.Index, len(all)-1)]
+}
+
+// A CrashChoice selects one of the disks that a crash can leave.
+type CrashChoice struct {
+	Posix bool
+	// Loss selects from Snapshot.PowerLosses, which tears the writes that hold one of the messages.
+	Loss     LossChoice
+	Messages []string
+	// Reboots makes a process crash drop the data that a failed fsync has left in the page cache.
+	Reboots bool
+	// Fixed, unless it is zero, is the result of the crash.
+	Fixed powerfs.Aftermath
+}
+
+// aftermath returns what the crash leaves of a disk. Its Loss is nil if the page cache survives.
+func (c CrashChoice) aftermath(disk *powerfs.Snapshot, power bool) (powerfs.Aftermath, error) {
+	switch {
+	case c.Fixed.Disk != nil:
+		return c.Fixed, nil
+	case power && c.Loss.Index > 0:
+		return c.Loss.Among(disk.PowerLosses(c.Posix, c.Messages)), nil
+	case power:
+		return disk.Aftermath(powerfs.Harshest(c.Posix))
+	case c.Reboots && disk.CachedOnly():
+		return disk.Aftermath(powerfs.State{Rule: powerfs.KeepAll})
+	}
+	return powerfs.Aftermath{Disk: disk}, nil
+}

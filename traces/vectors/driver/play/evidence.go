@@ -1,0 +1,122 @@
+package play
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver/inject"
+)
+
+// evidence tells whether the absence of failures means anything. An adapter with faults of its own could pass with
+// a disk that keeps nothing, or with one that loses nothing.
+type evidence struct {
+	// needsJournal is set if a recovery has failed only because the checkpointed messages were withheld.
+	needsJournal bool
+	// powerLost is set if a recovery has shown something else after a power loss than after a process crash.
+	powerLost bool
+	// startRose is set if a deletion has raised the start.
+	startRose bool
+	// faultInAppend and faultInRemoval are set if a fault has fallen in a call of such an op.
+	faultInAppend, faultInRemoval bool
+	// tearMasked is set if the log has failed on a tear with an assumption just as it does without one.
+	tearMasked bool
+	// rolled is set if an append to a log with messages has created a file, and freed if a removal has unlinked one.
+	rolled, freed bool
+	// freedWithFaults is set if a step that gets faults has unlinked one.
+	freedWithFaults bool
+	// rolledFilling is set if an op or a checkpoint has created a file in a run on a filling.
+	rolledFilling bool
+
+	afterCrash map[site][]string // the recoveries of each run with a process crash
+}
+
+func (e *evidence) noteFaultIn(s vectors.Step) {
+	if s.Action == vectors.Apply {
+		e.faultInAppend = e.faultInAppend || s.Ops[0].Kind == vectors.Append
+		e.faultInRemoval = e.faultInRemoval || s.Ops[0].Kind.Removes()
+	}
+}
+
+// canHold reports whether a guarantee without a violation counts as held. One about durability needs a fault in the calls
+// that store its data.
+func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) bool {
+	switch g {
+	case vectors.DurableAppends, vectors.DurableReads:
+		return !storesElsewhere && some(results, func(c *caseResult) bool { return c.faultInAppend })
+	case vectors.DurableRemoval:
+		return !storesElsewhere && some(results, func(c *caseResult) bool { return c.faultInRemoval })
+	case vectors.TornWrites:
+		return !some(results, func(c *caseResult) bool { return c.tearMasked })
+	}
+	return true
+}
+
+// noteFiles takes note of a request that has rolled a segment, or freed one. A log may free it in a later checkpoint.
+func (r *run) noteFiles(q adapter.Request, seen inject.Observation) {
+	removes := q.Op != nil && q.Op.Kind.Removes()
+	r.removed = r.removed || removes
+	if q.Op != nil && q.Op.Kind == vectors.Append && (len(r.shown.Messages) > 0 || r.variant.Filling != nil) {
+		r.rolled = r.rolled || seen.CreatedFile
+	}
+	if r.variant.Filling != nil && (q.Op != nil || q.Do == adapter.Checkpoint) {
+		r.rolledFilling = r.rolledFilling || seen.CreatedFile
+	}
+	if seen.FreedFile && (removes || r.removed && q.Do == adapter.Checkpoint) {
+		r.freed = true
+		r.freedWithFaults = r.freedWithFaults || r.Steps[r.step].FaultsPerRun() > 0
+	}
+}
+
+// withholdJournal repeats a run that has passed, and gives no recovery the messages that are checkpointed. The
+// driver's own disk never does.
+func (c *caseRunner) withholdJournal(ctx context.Context, control *run) error {
+	ways := c.injector.Withholdings()
+	if len(ways) == 1 || control.stopped || !control.recoveredCheckpoint {
+		return nil
+	}
+	p := control.plan
+	for p.withholds = 1; p.withholds < len(ways); p.withholds++ {
+		if r, err := c.run(ctx, p, nil); err != nil || !r.stopped {
+			return err
+		}
+	}
+	c.needsJournal = true
+	return nil
+}
+
+// recoveryJournal returns the journal that a recovery gets.
+func (r *run) recoveryJournal() []adapter.Op {
+	r.recoveredCheckpoint = r.recoveredCheckpoint || r.checkpointed > 0
+	switch r.injector.Withholdings()[r.plan.withholds] {
+	case inject.WithholdPrefix:
+		return r.journal[r.checkpointed:]
+	case inject.WithholdNothing:
+		return r.journal
+	}
+	journal := slices.Clone(r.journal)
+	for i, o := range journal[:r.checkpointed] {
+		if o.Kind == vectors.Append {
+			journal[i] = numbered(noop(o.Incarnation), o.Number)
+		}
+	}
+	return journal
+}
+
+// compareWithCrash compares a run that has a power loss at a call with the one that has a process crash there.
+func (c *caseRunner) compareWithCrash(r *run) {
+	at := site{step: r.plan.Step, call: r.plan.Call, direct: r.plan.direct}
+	if r.plan.Fault == ProcessCrash {
+		if c.afterCrash == nil {
+			c.afterCrash = map[site][]string{}
+		}
+		c.afterCrash[at] = r.recoveries
+	} else if crash, ran := c.afterCrash[at]; ran && r.plan.Fault == PowerLoss {
+		c.comparePowerLoss(crash, r.recoveries)
+	}
+}
+
+func (c *caseRunner) comparePowerLoss(afterCrash, afterPowerLoss []string) {
+	c.powerLost = c.powerLost || !slices.Equal(afterCrash, afterPowerLoss)
+}

@@ -1,0 +1,110 @@
+package play
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver/client"
+)
+
+// This file lists the cases on a full disk, and fullrun.go runs them. TLC does not generate them: its messages are too
+// short to need a block or to free one, and its outcomes assume that the op after a failed one succeeds.
+
+// FullDisk is the fault of these cases. It lasts until the log frees space, or the case gives it back.
+var FullDisk = &Fault{name: "full-disk", text: "a full disk", powered: true}
+
+// NeedsFullDisk reports whether only these cases test a guarantee.
+func NeedsFullDisk(g vectors.Guarantee) bool {
+	return g == vectors.OpensWhenFull || g == vectors.FreesWhenFull
+}
+
+// A fullStep is a step on the full disk.
+type fullStep int
+
+const (
+	appendUntilRefused fullStep = iota
+	restartWhenFull
+	removeHalf
+	removeAll
+	moveBookmark
+	appendWithRoom // gives the space back first
+)
+
+// A fullCase stores some messages and a checkpoint, fills the disk, and takes its steps. It then gives the space back,
+// restarts the log, and appends.
+type fullCase struct {
+	steps []fullStep
+	// atOnce leaves those messages out, so that a log on a filling needs its next segment.
+	atOnce bool
+}
+
+// The position of a case in this list is part of its name, which lists of known failures contain.
+var fullCases = []fullCase{
+	{steps: []fullStep{restartWhenFull}},
+	{steps: []fullStep{removeAll}},
+	{steps: []fullStep{removeHalf}},
+	{steps: []fullStep{appendUntilRefused, restartWhenFull}},
+	{steps: []fullStep{appendUntilRefused, removeAll}},
+	{steps: []fullStep{restartWhenFull, removeAll}},
+	{steps: []fullStep{appendUntilRefused, appendWithRoom}},
+	{steps: []fullStep{appendUntilRefused, appendWithRoom}, atOnce: true},
+	{steps: []fullStep{moveBookmark, restartWhenFull}},
+}
+
+// casesOnAFullDisk returns those that the suite and the adapter support.
+func casesOnAFullDisk(suite string, declared client.Declaration) (cases []Case) {
+	for i, full := range fullCases {
+		switch {
+		case slices.Contains(full.steps, removeHalf) && suite != vectors.DeleteRecordsSuite:
+		case slices.Contains(full.steps, moveBookmark) && !declared.Has(adapter.Bookmarks):
+		default:
+			steps := make([]vectors.Step, len(full.steps)+3) // with the creation, the messages and the end
+			cases = append(cases, Case{fmt.Sprintf("%s-full-%d", suite, i+1), &vectors.Case{Suite: suite, Steps: steps}, &fullCases[i]})
+		}
+	}
+	return cases
+}
+
+// fillDisks runs each of these cases, on the filling if the log has one.
+func (s *schedule) fillDisks(ctx context.Context) error {
+	var runners []*caseRunner
+	for i, c := range s.cases {
+		if c.full != nil {
+			runners = append(runners, newCaseRunner(c, s.results[i], Variant{Filling: s.Filling}, s.declared, s.options))
+		}
+	}
+	progress := s.newProgress("on a full disk", len(runners))
+	return s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+		defer progress.step()
+		return c.fillDisk(ctx)
+	})
+}
+
+// fillDisk runs a case with room, without any, and with one page, which lets a request fail at a later call.
+func (c *caseRunner) fillDisk(ctx context.Context) (err error) {
+	c.begun = true
+	var control *run
+	for _, bytes := range fullMessageBytes {
+		control, err = c.run(ctx, Plan{Fault: ProcessCrash, messageBytes: bytes}, nil)
+		if err != nil || !control.refusedFirst(func(adapter.Op) bool { return true }) {
+			break
+		}
+	}
+	c.record(control, nil)
+	if err != nil || control.stopped {
+		return err
+	}
+	for _, free := range []int64{0, powerfs.PageSize} {
+		r, err := c.run(ctx, Plan{Fault: FullDisk, messageBytes: control.plan.messageBytes, free: free, mustFree: control.freedSpace}, nil)
+		if err != nil {
+			return err
+		}
+		c.injected[FullDisk]++
+		c.record(r, control.findings)
+	}
+	return nil
+}

@@ -1,0 +1,146 @@
+package play
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"purgelab/internal/excerpt"
+	"purgelab/traces/vectors"
+)
+
+// Known is a set of failures that a user expects. A failure that differs from each of them in any field is new.
+type Known map[knownFailure]bool
+
+// A knownFailure is one line of a list of known failures.
+type knownFailure struct {
+	caseName  string
+	step      int
+	guarantee vectors.Guarantee
+	symptom   string
+	fault     string
+	faultStep int
+	call      string
+}
+
+func (f Failure) entry() knownFailure {
+	k := knownFailure{f.Case, f.Step, f.Guarantee, f.Finding.Symptom, f.Fault, f.FaultStep, f.Call}
+	if k.guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
+		k.guarantee = f.Finding.Guarantee
+	}
+	return k
+}
+
+func (k knownFailure) String() string {
+	line := fmt.Sprintf("%s step %d: %s: %s; fault %s", k.caseName, k.step, k.guarantee, k.symptom, k.fault)
+	if k.faultStep > 0 {
+		line += fmt.Sprint(" in step ", k.faultStep)
+	}
+	if k.call != "" {
+		line += " at " + k.call
+	}
+	return line
+}
+
+var knownLine = regexp.MustCompile(`^(.+?) step (\d{1,9}): ([a-z-]+): (.+?); fault (\S+)(?: in step (\d{1,9}))?(?: at (.+))?$`)
+
+func parseKnown(line string) (_ knownFailure, ok bool) {
+	fields := knownLine.FindStringSubmatch(line)
+	if fields == nil {
+		return knownFailure{}, false
+	}
+	step, _ := strconv.Atoi(fields[2])
+	faultStep, _ := strconv.Atoi(fields[6]) // 0 if the line has none
+	return knownFailure{fields[1], step, vectors.Guarantee(fields[3]), fields[4], fields[5], faultStep, fields[7]}, true
+}
+
+// ReadKnown reads a list that WriteKnown wrote. It skips empty lines, and comments that begin with "#".
+func ReadKnown(file string) (Known, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	known, lines := Known{}, bufio.NewScanner(f)
+	for n := 1; lines.Scan(); n++ {
+		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		entry, ok := parseKnown(line)
+		if !ok {
+			return nil, fmt.Errorf("%s:%d: %s is not a line that --write-known writes", file, n, excerpt.Value(line))
+		}
+		known[entry] = true
+	}
+	if err := lines.Err(); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return known, nil
+}
+
+// WriteKnown lists every failure of the outcomes that is not waived. Their runs must have had Options.ListsFailures.
+func WriteKnown(w io.Writer, outcomes ...Outcome) error {
+	var lines []string
+	for _, r := range outcomes {
+		for _, f := range r.Failures {
+			lines = append(lines, f.entry().String()+"\n")
+		}
+	}
+	slices.Sort(lines)
+	_, err := io.WriteString(w, "# Known failures, for purgelab vectors run --known.\n"+strings.Join(slices.Compact(lines), ""))
+	return err
+}
+
+// withoutFault returns the entry without the kind and the call of a fault within a step.
+func (k knownFailure) withoutFault() knownFailure {
+	if k.call != "" {
+		k.fault, k.call = "", ""
+	}
+	return k
+}
+
+// withoutFaults applies withoutFault to each entry.
+func (k Known) withoutFaults() Known {
+	entries := Known{}
+	for entry := range k {
+		entries[entry.withoutFault()] = true
+	}
+	return entries
+}
+
+// faultVaries reports whether another run may attribute the failure to another fault of the same step. The calls of
+// threads have no fixed order, and a filling changes the calls.
+func (f Failure) faultVaries() bool { return f.Concurrent || f.Variant.Filling != nil }
+
+func (o Options) isNew(f Failure) bool {
+	known := o.Known[f.entry()] || f.faultVaries() && o.knownSteps[f.entry().withoutFault()]
+	return !known && !slices.Contains(o.Waive, f.Guarantee)
+}
+
+// needsAttribution reports whether a list may name the failure by another fault, which leaves the same disk.
+func (o Options) needsAttribution(f Failure) bool {
+	if f.taken || f.Call == "" || f.faultVaries() || slices.Contains(o.Waive, f.Guarantee) {
+		return false
+	}
+	return o.ListsFailures || o.isNew(f) && o.knownSteps[f.entry().withoutFault()]
+}
+
+// notSeen counts the known failures of the given cases that are not among failures.
+func (k Known) notSeen(failures []Failure, cases map[string]bool) int {
+	left, varying := maps.Clone(k), Known{}
+	for _, f := range failures {
+		delete(left, f.entry())
+		if f.faultVaries() {
+			varying[f.entry().withoutFault()] = true
+		}
+	}
+	maps.DeleteFunc(left, func(entry knownFailure, _ bool) bool { return varying[entry.withoutFault()] || !cases[entry.caseName] })
+	return len(left)
+}

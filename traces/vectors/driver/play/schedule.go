@@ -1,0 +1,318 @@
+// Package play runs the cases of a suite with their faults, and gives the verdict.
+//
+// Read the files in this order: faults.go defines the faults, target.go lists where they fall in a case, schedule.go
+// orders those of all cases, search.go makes their runs, run.go follows one run, check.go has its replies and views
+// judged, and outcome.go sums up the results. fillcases.go chooses the cases that also run on a filling, and
+// fulldisk.go adds those on a full disk.
+package play
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/fill"
+	"purgelab/traces/vectors/driver/inject"
+)
+
+// maxTimeouts is the number of requests without a reply after which no further run begins.
+const maxTimeouts = 3
+
+// A schedule orders the runs of all cases, so that the most different faults come first.
+//
+// It works in rounds. The first runs each case without faults at calls, which yields its targets. Each later one takes
+// the first target of each class that has had none, and the last takes the rest. The targets of a round are chosen before
+// it begins, and those of one case run in order, so the result does not depend on the number of adapters.
+type schedule struct {
+	workers  []*Rerunner
+	declared client.Declaration
+	options  Options
+	cases    []Case
+	results  []*caseResult
+	observe  Observer
+
+	fill.Examination
+	// classesCovered is set once every class has had its faults, and finished once no target is left.
+	classesCovered, finished bool
+
+	round    int
+	timeouts atomic.Int64
+	failed   atomic.Bool // a new failure has ended the run; see Options.FailFast
+}
+
+var (
+	errStopped = errors.New("a failure or timeouts have ended the runs")
+	// errOutdated ends a round whose targets were listed before the log showed its threads, and lack their calls.
+	errOutdated = errors.New("the log has turned out to be concurrent")
+)
+
+// An Observer gets copies of the failures that are not waived, the plainest first, as soon as a round has found them. It
+// may repeat their runs until it returns. Several goroutines call it.
+type Observer func(ctx context.Context, rerunner *Rerunner, failures []Failure, round int)
+
+// Run runs the cases of one suite, each on whichever of the injectors is free. The outcome does not depend on their
+// number, unless the run ends early. If ctx ends, Run returns the outcome so far. The Rerunner can repeat its failures.
+func Run(ctx context.Context, injectors []inject.Injector, declared client.Declaration, cases []Case, o Options, observe Observer) (Outcome, *Rerunner, error) {
+	o.knownSteps = o.Known.withoutFaults()
+	if o.FullDisk {
+		cases = slices.Concat(cases, casesOnAFullDisk(cases[0].Suite, declared))
+	}
+	s := newSchedule(injectors, declared, cases, o, observe)
+	err := s.run(ctx)
+	interrupted := ctx.Err() != nil
+	if err != nil && !interrupted {
+		return Outcome{}, nil, err
+	}
+	return *newOutcome(s, interrupted), s.workers[0], nil
+}
+
+func newSchedule(injectors []inject.Injector, declared client.Declaration, cases []Case, o Options, observe Observer) *schedule {
+	s := &schedule{declared: declared, options: o, cases: cases, observe: observe}
+	for _, in := range injectors {
+		s.workers = append(s.workers, &Rerunner{source: in, schedule: s})
+	}
+	for _, c := range cases {
+		s.results = append(s.results, newCaseResult(c, declared))
+	}
+	return s
+}
+
+// run returns nil if it has ended early by the options, or after timeouts.
+func (s *schedule) run(ctx context.Context) error {
+	err := s.runVariants(ctx, false)
+	if err == nil && s.options.POSIX {
+		err = s.runVariants(ctx, true)
+	}
+	if err == errStopped {
+		return nil
+	}
+	s.finished = err == nil && !s.options.Smoke && s.timeouts.Load() == 0
+	return err
+}
+
+// runVariants runs all cases on an empty log, and a few on a filling.
+func (s *schedule) runVariants(ctx context.Context, posix bool) error {
+	s.classesCovered = false
+	runners := s.runners(Variant{posix: posix})
+	covered, err := s.coverClasses(ctx, runners)
+	if err != nil {
+		return err
+	}
+	if dir, onDisk := s.workers[0].source.(*inject.Directory); onDisk && s.timeouts.Load() == 0 && !posix {
+		s.newProgress("filling a segment", 1).step()
+		s.Examination = fill.Examine(ctx, dir, s.cases[0].Suite, cmp.Or(s.options.SegmentLimit, fill.DefaultSegmentLimit))
+	}
+	filled := s.filledRunners(runners, covered)
+	for _, group := range filled {
+		if _, err := s.coverClasses(ctx, group); err != nil {
+			return err
+		}
+	}
+	if !posix {
+		if err := s.fillDisks(ctx); err != nil {
+			return err
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	s.classesCovered = s.timeouts.Load() == 0 && posix == s.options.POSIX
+	if s.options.Smoke {
+		return nil
+	}
+	for _, group := range slices.Insert(filled, 0, runners) {
+		if err := s.runRest(ctx, group); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runners returns a runner for each case that the adapter supports.
+func (s *schedule) runners(v Variant) (runners []*caseRunner) {
+	for i, c := range s.cases {
+		if !s.results[i].leftOut && c.full == nil {
+			runners = append(runners, newCaseRunner(c, s.results[i], v, s.declared, s.options))
+		}
+	}
+	return runners
+}
+
+// coverClasses gives each class of the runners its faults, and returns those classes. The runners have one variant.
+func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
+	covered, err := s.coverClassesOnce(ctx, runners)
+	if err == errOutdated { // that happens only once
+		return s.coverClassesOnce(ctx, runners)
+	}
+	return covered, err
+}
+
+func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
+	covered := newCoveredClasses()
+	if len(runners) == 0 {
+		return covered, nil
+	}
+	levels, where := runners[0].variant.levels(), ""
+	if runners[0].variant.Filling != nil {
+		where = "on a filled segment, "
+	}
+	concurrent := s.workers[0].source.Concurrent()
+	current := func(err error) error {
+		if err == nil && s.workers[0].source.Concurrent() != concurrent {
+			return errOutdated
+		}
+		return err
+	}
+	progress := s.newProgress(where+"without faults at calls", len(runners))
+	err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+		defer progress.step()
+		return current(c.planTargets(ctx))
+	})
+	for level := 0; level < levels && err == nil; {
+		chosen, count := chooseTargets(runners, covered, level)
+		if count == 0 { // a round can add the targets of recoveries, so a level may take two
+			level++
+			continue
+		}
+		progress := s.newProgress(fmt.Sprintf("%snew kinds of call, level %d of %d", where, level+1, levels), count)
+		err = s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+			c.defers = true
+			defer c.freeDisks()
+			for _, t := range chosen[c] {
+				if err := current(s.runTarget(ctx, c, t)); err != nil {
+					return err
+				}
+				progress.step()
+			}
+			return nil
+		})
+	}
+	return covered, err
+}
+
+// chooseTargets takes the first target of each class that is not covered from the pending ones.
+func chooseTargets(runners []*caseRunner, covered coveredClasses, level int) (chosen map[*caseRunner][]target, count int) {
+	chosen = map[*caseRunner][]target{}
+	for _, c := range runners {
+		var rest []target
+		for _, t := range c.pending {
+			if covered.choose(t, level) {
+				chosen[c] = append(chosen[c], t)
+				count++
+			} else {
+				rest = append(rest, t)
+			}
+		}
+		c.pending = rest
+	}
+	return chosen, count
+}
+
+// runRest runs the targets that repeat a class.
+func (s *schedule) runRest(ctx context.Context, runners []*caseRunner) error {
+	progress := s.newProgress("the remaining calls, by case", len(runners))
+	return s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+		defer progress.step()
+		c.defers = false
+		for len(c.pending) > 0 {
+			t := c.pending[0]
+			c.pending = c.pending[1:]
+			err := s.runTarget(ctx, c, t)
+			if err == nil && c.injector.Concurrent() != c.plannedConcurrent {
+				err = c.planTargets(ctx)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		c.recovered = recovered{}
+		return nil
+	})
+}
+
+// runTarget runs one target, and reports its failures.
+//
+// A failure is attributed to the first fault that leaves its disk, and a list of known failures names that fault. If
+// the list depends on it, the step therefore gets all its faults in their own order.
+func (s *schedule) runTarget(ctx context.Context, c *caseRunner, t target) error {
+	if t.plan.Armed && c.repeated[t.plan.Step] {
+		return nil
+	}
+	err := c.inject(ctx, t)
+	if err == nil && slices.ContainsFunc(c.failures, s.options.needsAttribution) {
+		err = c.repeatStep(ctx, t.plan.Step)
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(s.report(ctx, c), s.stopped())
+}
+
+// report passes on the failures of a case that are new since the last call, and frees their requests and disks.
+func (s *schedule) report(ctx context.Context, c *caseRunner) error {
+	if s.options.FailFast && slices.ContainsFunc(c.failures, s.options.isNew) {
+		s.failed.Store(true)
+	}
+	var fresh []Failure
+	for i := range c.failures {
+		f := &c.failures[i]
+		if !f.taken && !slices.Contains(s.options.Waive, f.Guarantee) {
+			f.Known = !s.options.isNew(*f)
+			f.Signature = signatureOf(*f)
+			fresh = append(fresh, *f)
+		}
+		f.taken, f.Story, f.Transcript = true, nil, nil
+	}
+	slices.SortStableFunc(fresh, Plainer)
+	s.observe(ctx, c.rerunner, fresh, s.round)
+	return c.rerunner.FatalError()
+}
+
+func (s *schedule) stopped() error {
+	if s.failed.Load() || s.timeouts.Load() >= maxTimeouts {
+		return errStopped
+	}
+	return nil
+}
+
+// eachCase is one round. It does the work of each case on whichever adapter is free. A timeout ends only its case.
+func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work func(context.Context, *caseRunner) error) error {
+	s.round++
+	var next atomic.Int64
+	var outdated atomic.Bool
+	group, ctx := errgroup.WithContext(ctx)
+	for _, x := range s.workers {
+		group.Go(func() error {
+			for i := next.Add(1) - 1; int(i) < len(runners) && s.stopped() == nil && !outdated.Load(); i = next.Add(1) - 1 {
+				c := runners[i]
+				if c.undecided != "" {
+					continue
+				}
+				c.injector, c.rerunner = x.source, x
+				err := work(ctx, c)
+				err = cmp.Or(s.report(ctx, c), err) // the runs before an error count too
+				switch _, late := errors.AsType[*client.TimeoutError](err); {
+				case late:
+					s.timeouts.Add(1)
+					c.undecided, c.pending = err.Error(), nil
+				case err == errOutdated:
+					outdated.Store(true)
+				case err != nil && err != errStopped:
+					return fmt.Errorf("%s: %w", c.Name, err)
+				}
+			}
+			return nil
+		})
+	}
+	err := cmp.Or(group.Wait(), s.stopped())
+	if err == nil && outdated.Load() {
+		return errOutdated
+	}
+	return err
+}

@@ -1,0 +1,210 @@
+package play
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver/inject"
+	"purgelab/traces/vectors/driver/judge"
+)
+
+// A target is the unit of the schedule: one fault at one place of a step, with each disk that it can leave. If the plan
+// has a second fault, the target is that one at one place of the recovery. If it is not armed, it is a control.
+type target struct {
+	plan    Plan
+	classes classes
+	// explained holds what the runs without a second fault have found.
+	explained []Finding
+}
+
+// A callKey identifies a call of a case. It stands for all calls of a step if its call is EveryCall.
+type callKey struct {
+	variant    Variant
+	step, call int
+}
+
+// planTargets runs the case without faults at calls, and lists its targets.
+func (c *caseRunner) planTargets(ctx context.Context) error {
+	c.controls, c.recovered, c.pending = map[string]*run{}, newRecovered(), nil
+	c.begun, c.plannedConcurrent, c.repeated = true, c.injector.Concurrent(), map[int]bool{}
+	crashes, err := c.control(ctx, Plan{Fault: ProcessCrash})
+	if err != nil {
+		return err
+	}
+	c.pending = []target{{plan: Plan{Fault: PowerLoss}, classes: c.classesOfCase()}}
+	for step := range c.Steps {
+		if c.unfilled != nil && (step == 0 || c.unfilled.makesSameCalls(step, crashes.stepCalls[step])) {
+			continue
+		}
+		targets, err := c.targetsOf(ctx, step)
+		if err != nil {
+			return err
+		}
+		c.pending = append(c.pending, targets...)
+	}
+	return nil
+}
+
+// targetsOf lists the targets of a step, in the order that decides which fault a failure is attributed to.
+func (c *caseRunner) targetsOf(ctx context.Context, step int) (targets []target, err error) {
+	for _, f := range faults {
+		if f.missing(c.declared) != "" || !c.takes(step, f) {
+			continue
+		}
+		p := Plan{Fault: f, Step: step}
+		leading, err := c.leadingRun(ctx, p)
+		if err == nil && leading.failedBy(step) {
+			p.direct = true
+			leading, err = c.leadingRun(ctx, p)
+		}
+		if err != nil {
+			return nil, err
+		}
+		calls := leading.stepCalls[step]
+		places := c.places(c.Steps[step], f, calls)
+		if leading.failedBy(step) {
+			c.blocked[blockedFault{step, f}] = true
+			continue
+		}
+		if len(places) == 0 && step > 0 { // its control still has crashes that no other run has
+			targets = append(targets, target{plan: p})
+		}
+		targets = append(targets, c.targetsAt(p, places, calls)...)
+	}
+	return targets, nil
+}
+
+// places lists where a fault can fall in a step that has made the given calls.
+func (c *caseRunner) places(s vectors.Step, f *Fault, calls []inject.CallID) []inject.Place {
+	tears := f == PowerLoss || f == ProcessCrash && !c.declared.Has(adapter.PowerLoss)
+	return c.injector.Places(s, f.AtCall, tears, calls)
+}
+
+// leadingRun returns a control that equals the runs of a plan up to its fault. Most plans share one, because their
+// earlier crashes lose no power.
+func (c *caseRunner) leadingRun(ctx context.Context, p Plan) (*run, error) {
+	if !p.Fault.Power || c.Steps[p.Step].Action != vectors.Recover {
+		p.Fault = ProcessCrash
+	}
+	return c.control(ctx, p)
+}
+
+// targetsAt returns a target for each place of a plan's step.
+func (c *caseRunner) targetsAt(p Plan, places []inject.Place, calls []inject.CallID) (targets []target) {
+	p.Armed = true
+	if p.Fault == journalLoss {
+		return []target{{plan: p, classes: c.classesAt(p, inject.EveryCall, nil)}}
+	}
+	for _, at := range places {
+		p.Call, p.Long, p.targets[0] = at.Call, "", callAt(calls, at.Call)
+		if at.Long {
+			messages := c.Steps[p.Step].Ops[0].Messages
+			p.Long = messages[len(messages)-1]
+		}
+		t := target{plan: p, classes: c.classesAt(p, at.Call, calls)}
+		if c.repeatsUnfilled(t) {
+			continue
+		}
+		targets = append(targets, t)
+		if key, counts := c.callKeyOf(p); counts && !c.covered[key] {
+			c.covered[key] = false
+		}
+	}
+	return targets
+}
+
+func callAt(calls []inject.CallID, call int) inject.CallID {
+	if call < 0 {
+		return inject.CallID{}
+	}
+	return calls[call]
+}
+
+// callKeyOf returns the call of a plan, if the report counts that.
+func (c *caseRunner) callKeyOf(p Plan) (key callKey, counts bool) {
+	counts = p.Armed && p.Fault.AtCall != "" && p.Call != inject.AfterReply && p.Long == "" && p.Second == nil
+	return callKey{c.variant, p.Step, p.Call}, counts
+}
+
+// secondTargets returns the targets in the recovery of a run with a crash.
+func (c *caseRunner) secondTargets(first *run, explained []Finding) (targets []target) {
+	p := first.plan
+	if s := c.Steps[p.Step]; s.FaultsPerRun() < 2 || s.Action == vectors.Recover {
+		return nil
+	}
+	// The runs of CrashThenPowerLoss recover from the same disks as those of ProcessCrash.
+	if p.Fault == ioError || p.Fault == ProcessCrash && c.declared.Has(adapter.PowerLoss) {
+		return nil
+	}
+	for _, f := range []*Fault{ProcessCrash, ioError} {
+		if f.missing(c.declared) != "" {
+			continue
+		}
+		for _, at := range c.places(vectors.Step{Action: vectors.Recover}, f, first.restartCalls) {
+			p.Second, p.targets[1] = &adapter.Fault{Kind: f.AtCall, Call: at.Call}, callAt(first.restartCalls, at.Call)
+			if t := (target{p, c.classesInRecovery(first, p.Second), explained}); !c.repeatsUnfilled(t) {
+				targets = append(targets, t)
+			}
+		}
+	}
+	return targets
+}
+
+// takes reports whether a step gets a fault.
+func (c *caseRunner) takes(step int, f *Fault) bool {
+	s := c.Steps[step]
+	if s.Action == vectors.Init && f != journalLoss {
+		// Every case begins with the same creation, so a few of them are enough.
+		return c.Steps[1].FaultsPerRun() > 0
+	}
+	if s.Action == vectors.Install && !c.declared.Has(adapter.Snapshots) {
+		return false
+	}
+	if f != journalLoss {
+		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.Supports(s.Ops[0]))
+	}
+	return s.Action == vectors.Recover || s.Action == vectors.Install && c.Steps[step-1].Action != vectors.Recover
+}
+
+// repeatStep runs all targets of a step again, in their order, and replaces its failures with theirs.
+func (c *caseRunner) repeatStep(ctx context.Context, step int) error {
+	targets, err := c.targetsOf(ctx, step)
+	if err != nil {
+		return err
+	}
+	c.forgetStep(step)
+	c.repeated[step] = true
+	c.pending = slices.DeleteFunc(c.pending, func(t target) bool { return t.plan.Armed && t.plan.Step == step })
+	c.failures = slices.DeleteFunc(c.failures, func(f Failure) bool {
+		return f.Plan.Armed && f.Plan.Step == step && f.Variant == c.variant && !slices.Contains(c.options.Waive, f.Guarantee)
+	})
+	defers := c.defers
+	defer func() { c.defers = defers }()
+	c.defers = false
+	for _, t := range targets {
+		if err := c.inject(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// omittable returns the steps that can be left out together with one, or nil.
+func (c *caseRunner) omittable(p Plan, step int) []int {
+	switch s := c.Steps[step]; s.Action {
+	case vectors.Crash:
+		return []int{step, step + 1}
+	case vectors.Install, vectors.Send:
+		return []int{step}
+	case vectors.Apply:
+		// An empty log does not show that a purge or a re-creation has had an effect.
+		before, after := c.after[step-1].Outcomes[0], c.after[step].Outcomes[0]
+		hidden := s.Ops[0].Kind.Removes() && s.Ops[0].Kind != vectors.DeleteRecords && before.End == 0
+		if v := judge.ViewOf(before); !hidden && v.SameLog(&after) && before.Bookmark == after.Bookmark && p.Detour != skipRetry {
+			return []int{step}
+		}
+	}
+	return nil
+}
