@@ -113,6 +113,7 @@ func (c *changeCheck) check() (string, error) {
 	if c.cmd.Flags().Changed("tier") {
 		tier = c.tier.value
 	}
+	edit.Design = c.design.value
 	plan, err := edit.Plan(c.cmd.Context(), tool, tier)
 	switch {
 	case err != nil && c.cmd.Context().Err() != nil:
@@ -133,12 +134,18 @@ func (c *changeCheck) check() (string, error) {
 	if len(plan.Models) == 0 && len(plan.Omitted) > 0 {
 		return "", undecidedError("no model of the %s tier uses the change: add --tier %s", tier, plan.Omitted[0].Tier)
 	}
+	if len(plan.Models) == 0 && len(plan.OtherDesigns) > 0 {
+		return "", undecidedError("no model of %s uses the change, but %s does: omit --design", c.design.value, plan.OtherDesigns[0].Name)
+	}
 	reason := "no counterexample within the bounds of " + plural(len(plan.Models), "model")
 	if len(plan.Models) == 0 {
 		reason = "no model depends on the change"
 	}
 	if len(plan.Omitted) > 0 {
 		reason += fmt.Sprintf("; tiers above %s have %d more for this change", tier, len(plan.Omitted))
+	}
+	if len(plan.OtherDesigns) > 0 {
+		reason += fmt.Sprintf("; %s of other designs depend on it too, which a check without --design includes", plural(len(plan.OtherDesigns), "model"))
 	}
 	return reason, nil
 }
@@ -247,7 +254,7 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 	}
 	p := newSpecPrinter(c.cmd, tool, plan.Models, false)
 	p.workers, p.raw, c.options.Observer = c.options.Workers, c.raw, p
-	shown := map[string]bool{}
+	shown, finished := map[string]bool{}, 0
 	c.outcomes = plan.Check(c.cmd.Context(), tool, c.options, func(o models.Outcome) {
 		if o.Obstacle == models.Unfit {
 			c.print(models.Unchecked{Problem: o.Problem, Models: []string{o.Model.Name}}, "cannot check %s: %s", o.Model.Name, o.Problem)
@@ -258,6 +265,9 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 		}
 		shown[o.Problem] = true
 		p.print(o)
+		if finished++; c.design.value != "" && finished == 1 && o.Verdict == tlc.Pass && len(plan.Models) > 1 {
+			fmt.Fprintln(c.cmd.ErrOrStderr(), describeFirstPass(o, len(plan.Models)-1, plan.Seconds(o.Model.Name)))
+		}
 	})
 	err := p.finish(c.outcomes)
 	var last models.Outcome

@@ -49,3 +49,14 @@ func TestSpecListSubject(t *testing.T) {
 	require.NotContains(t, out.String(), "defect-install-before-sync")
 	require.Equal(t, exitUsage, execute(t.Context(), []string{"spec", "list", "--subject", "retries"}, &out, &out))
 }
+
+func TestSpecCheckOneDesign(t *testing.T) {
+	suite.Integration(t)
+	forgets := exportEdited(t, "Advance.tla", "!.start = disk.ckpt.start, ", "")
+	require.Regexp(t, `verdict fail: advance\S* violates`, specCheckOutput(t, exitViolated, "--spec", forgets, "--changed", "--design", "advance"))
+	require.Contains(t, specCheckOutput(t, exitUndecided, "--spec", forgets, "--changed", "--design", "reset-record"), "no model of reset-record uses the change")
+
+	out := specCheckOutput(t, exitPass, "--design", "advance", "--tier", "demo")
+	require.Contains(t, out, "agreed-log")
+	require.NotContains(t, out, "ordered-local-demo")
+}

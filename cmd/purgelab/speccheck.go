@@ -20,6 +20,7 @@ import (
 type specCheck struct {
 	options  models.Options
 	tier     *choice
+	design   *choice
 	settings []string
 	module   string
 	html     string
@@ -33,7 +34,10 @@ type specCheck struct {
 }
 
 func newSpecCheckCmd(locateTLC func(*cobra.Command) (tlc.Tool, error)) *cobra.Command {
-	c := &specCheck{options: models.Options{Shorten: true}, tier: newChoice("smoke", models.Tiers...), locateTLC: locateTLC}
+	c := &specCheck{
+		options: models.Options{Shorten: true}, locateTLC: locateTLC,
+		tier: newChoice("smoke", models.Tiers...), design: newChoice("", models.Designs...),
+	}
 	cmd := &cobra.Command{
 		Use:   "check [NAME | FILE.cfg | FILE.tla]...",
 		Short: "Model-check the specification with TLC",
@@ -56,6 +60,8 @@ them, the witnesses, and the proof of a changed proved module. The samples, smal
 models, liveness models and proofs take turns, until one fails. An edit outside
 the definitions counts as a change of the whole module. A pass prints its bounds.
 
+--design keeps only the models of one design, and begins with the cheapest.
+
 An edit or extension of a built-in design is undecided if one of its steps is
 never taken, if one of its properties is unchecked or vacuous or is a state
 predicate under PROPERTY, if it has no initial state, or if TLC warns that a
@@ -66,8 +72,10 @@ undecided if it only breaks a proof, another design's refinement, or a module th
 some model needs. A VIEW or SYMMETRY that could hide a violation is widened or
 dropped, and a line below the model says why.
 
-A model that imports no built-in module is checked as it is written, and gets
-TLC's verdict. All of the above are then only notes.
+A model that imports no built-in module is checked as it is written. It is
+undecided if it has no initial state, or if a state predicate under PROPERTY is
+false in a later state. It fails if a search finds a violation that its VIEW or
+SYMMETRY hides.
 
 A counterexample is printed step by step when a model is named or fails, and ends
 with the part of the property that fails and its values. That of a sample or of a
@@ -82,7 +90,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
   purgelab spec check agreed-log --set MaxTerm=3
   purgelab spec check defect-duplicate-purge-wipes --html why.html
   purgelab spec check mine.cfg --module MCOrderedLocal --workers 2
-  purgelab spec check --spec my-spec --changed`,
+  purgelab spec check --spec my-spec --changed --design advance`,
 		ValidArgsFunction: completeModels,
 		RunE:              c.run,
 	}
@@ -90,6 +98,8 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f := cmd.Flags()
 	f.Var(c.tier, "tier", "without arguments, check this tier and the smaller ones: "+c.tier.list())
 	completeChoices(cmd, "tier", c.tier)
+	f.Var(c.design, "design", "without arguments, check only the models of this design: "+c.design.list())
+	completeChoices(cmd, "design", c.design)
 	f.StringArrayVar(&c.settings, "set", nil, "override a constant of the configuration or switch on a defect, as `NAME=VALUE` (repeatable)")
 	f.StringVar(&c.module, "module", "", "the `MODULE` that FILE.cfg configures (default: inferred from the file name)")
 	f.BoolVar(&c.changed, "changed", false, "check the definitions that differ from the built-in specification")
@@ -101,7 +111,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
 	f.StringVar(&c.html, "html", "", "write a page that steps through the counterexamples to this `file`")
-	markNotReplayed(f, "tier", "changed", "update", "jobs", "keep", "html")
+	markNotReplayed(f, "tier", "design", "changed", "update", "jobs", "keep", "html")
 	c.junit.add(cmd)
 	return cmd
 }
@@ -126,6 +136,9 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	dir, manifest, err := loadSpec(cmd)
 	if err != nil {
 		return err
+	}
+	if c.design.value != "" && len(models.OfDesign(manifest, c.design.value)) == 0 {
+		return usageError("--design %s: the manifest lists no such model; an export of an earlier release has no designs", c.design.value)
 	}
 	if c.changed {
 		return c.runChanged(cmd, dir)
@@ -172,6 +185,9 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		p.typed[list[i].Name] = arg
 	}
 	c.options.Dir, c.options.Observer = dir, p
+	if c.design.value != "" {
+		c.options.InOrder, c.options.Held = true, announceFirstPass(cmd.ErrOrStderr(), list)
+	}
 	// A module that refuses the values of --set says nothing about the design, so that is no failure.
 	refused := func(o models.Outcome) bool {
 		return len(c.settings) > 0 && o.Verdict == tlc.Fail && o.Got() == tlc.Assumption
@@ -246,18 +262,39 @@ func (c *specCheck) reseed(cmd *cobra.Command, list []models.Model) {
 	}
 }
 
-// printEstimate says how long the models of the tier will take, from the times in the manifest.
-func (c *specCheck) printEstimate(w io.Writer, list []models.Model) {
-	var seconds float64
+// announceFirstPass returns a function for the outcomes of a list, which says what remains after the first pass.
+func announceFirstPass(w io.Writer, list []models.Model) func(models.Outcome) {
+	announced := false
+	return func(o models.Outcome) {
+		if announced || o.Verdict != tlc.Pass || o.Got() != models.ExpectPass {
+			return
+		}
+		announced = true
+		left := list[1+slices.IndexFunc(list, func(m models.Model) bool { return m.Name == o.Model.Name }):]
+		fmt.Fprintln(w, describeFirstPass(o, len(left), totalSeconds(left)))
+	}
+}
+
+func describeFirstPass(o models.Outcome, left int, seconds float64) string {
+	return fmt.Sprintf("first pass: %s; still to check: %s, about %s of processor time, and then the review",
+		o.Model.Name, plural(left, "model"), time.Duration(seconds)*time.Second)
+}
+
+func totalSeconds(list []models.Model) (seconds float64) {
 	for _, m := range list {
 		seconds += m.Seconds
 	}
+	return seconds
+}
+
+// printEstimate says how long the models of the tier will take, from the times in the manifest.
+func (c *specCheck) printEstimate(w io.Writer, list []models.Model) {
 	hint := ""
 	if c.tier.value != "demo" {
 		hint = "; --tier demo is the quickest"
 	}
 	fmt.Fprintf(w, "checking %s of the %s tier: about %s of processor time%s\n",
-		plural(len(list), "model"), c.tier.value, time.Duration(seconds)*time.Second, hint)
+		plural(len(list), "model"), c.tier.value, time.Duration(totalSeconds(list))*time.Second, hint)
 }
 
 // checkUsage rejects flags of "spec check" that would be ignored, or would make --update record wrong
@@ -268,6 +305,8 @@ func (c *specCheck) checkUsage(cmd *cobra.Command, args, files []string) error {
 	switch {
 	case c.changed && (len(args)+len(c.settings) > 0 || c.update):
 		return usageError("--changed: selects the models itself, so it cannot be combined with a NAME, a FILE.cfg, --set or --update")
+	case c.design.value != "" && len(args) > 0:
+		return usageError("--design: selects the models itself, so it cannot be combined with a NAME or a FILE.cfg")
 	case c.changed && builtIn:
 		return usageError("--changed: requires --spec DIR, an edited copy from 'purgelab spec export DIR'")
 	case len(c.settings) > 0 && len(args) == 0:
@@ -315,6 +354,9 @@ func useEnclosingSpec(cmd *cobra.Command, files []string) error {
 // selectModels returns the TLC models that args name or, without args, those that --tier selects.
 func (c *specCheck) selectModels(log io.Writer, dir string, manifest []models.Model, args []string) ([]models.Model, error) {
 	if len(args) == 0 {
+		if c.design.value != "" {
+			manifest = models.OfDesign(manifest, c.design.value)
+		}
 		return models.Select(manifest, c.tier.value, nil)
 	}
 	var list []models.Model

@@ -463,7 +463,7 @@ NeverLeadsUnpurged == ~(ghost_reply.sent /\ ops = <<>> /\ {r \in Replicas : repl
 \* HARM AppendAfterReplySurvives: m \in replica[r].messages  m{m} was sent after the purge's reply and acknowledged, but replica {r} has purged it
 \* HARM SameMessages: m \in replica[s].messages  replicas {r} and {s} are both up to date, but only replica {r} shows m{m}
 \* HARM Recovered: Commit = Len(ops)  op {Len(ops)} is not committed, because neither follower will acknowledge it
-\* HARM QuorumStores: 2 * Cardinality(S) > Cardinality(Replicas)  op {Commit + 1} commits, but a follower of its quorum has another message at that offset, and will not store it
+\* HARM QuorumStores: 2 * Cardinality(S) > Cardinality(Replicas)  an op commits, but a follower of its quorum has another message at that offset, and will not store it
 \* HARM HasQuorum: Cardinality(Serving) >= 2  no follower serves, so the leader can commit no op
 \* HARM AllPurged: replica[r].gen = intent  a follower has not purged, and nothing makes it do so
 \* HARM NeverWritesBeforeFollowers: ~(ghost_restarts = 1)  all replicas have restarted

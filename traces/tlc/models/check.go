@@ -29,7 +29,10 @@ type Options struct {
 	Enough   bool
 	Coverage bool     // count how often each action is taken, in models that must pass
 	Shorten  bool     // shorten the counterexample of a simulation or of a liveness property
+	InOrder  bool     // start the models in the order of the list, for an early result instead of the shortest total time
 	Observer Observer // receives interim reports; may be nil
+	// Held, if set, gets each outcome that CheckAgainst holds back for the review.
+	Held func(Outcome)
 
 	trees *syntaxTrees // shared by the models of one check; may be nil
 }
@@ -106,7 +109,9 @@ func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done fun
 	for i := range order {
 		order[i] = i
 	}
-	sort.SliceStable(order, func(a, b int) bool { return list[order[a]].Seconds > list[order[b]].Seconds })
+	if !o.InOrder {
+		sort.SliceStable(order, func(a, b int) bool { return list[order[a]].Seconds > list[order[b]].Seconds })
+	}
 
 	out := make([]Outcome, len(list))
 	ready := make([]chan struct{}, len(list))

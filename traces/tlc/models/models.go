@@ -29,6 +29,7 @@ package models
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,6 +69,8 @@ type Model struct {
 	Why      string  `json:"why"`
 	// Subjects holds elements of the variable Subjects, separated by spaces.
 	Subjects string `json:"subjects,omitempty"`
+	// Designs holds the elements of the variable Designs whose rules the model checks, separated by spaces.
+	Designs string `json:"designs,omitempty"`
 	// Aliases holds further names that select the model, separated by spaces.
 	Aliases string `json:"aliases,omitempty"`
 
@@ -174,7 +177,7 @@ func (m Model) check(dir string) error {
 	if _, err := m.situations(); err != nil {
 		return err
 	}
-	return m.checkSubjects()
+	return cmp.Or(checkWords("subject", m.Subjects, Subjects), checkWords("design", m.Designs, Designs))
 }
 
 // Within reports whether the tier "own" is part of the tier "wanted". A tier is a named set of TLC

@@ -32,6 +32,7 @@ func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Mo
 	}
 	unedited := !slices.ContainsFunc(groups, func(g *group) bool { return g.Modules != nil })
 	var outcomes []Outcome
+	reported := map[int]bool{}
 	Check(ctx, tool, list, o, func(next Outcome) {
 		i := len(outcomes)
 		held := slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.edited, i) })
@@ -43,14 +44,20 @@ func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Mo
 			next.noteStrayModules(before, o.Dir)
 		}
 		outcomes = append(outcomes, next)
-		if !held {
+		switch {
+		case !held || o.InOrder && next.Verdict == tlc.Fail && next.conclusive():
+			reported[i] = true
 			done(next)
+		case o.Held != nil:
+			o.Held(next)
 		}
 	})
 	for _, g := range groups {
 		g.judge(ctx, tool, o, outcomes)
 		for _, i := range g.edited {
-			done(outcomes[i])
+			if !reported[i] {
+				done(outcomes[i])
+			}
 		}
 	}
 	return outcomes, nil

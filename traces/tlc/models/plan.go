@@ -17,6 +17,8 @@ type Edit struct {
 	Modules []string
 	// Comments reports whether some module differs in nothing else.
 	Comments bool
+	// Design, if the caller sets it, restricts the plan to the user's own models and those of this design.
+	Design string
 
 	before, after *revision
 	configured    map[string]bool // the listed models that are new, or whose settings differ
@@ -78,6 +80,8 @@ type Plan struct {
 	Configured []string
 	// Models are in the order in which they run. Omitted depend on the edit too, but are above the tier.
 	Models, Omitted []Model
+	// OtherDesigns depend on the edit too, but do not check Edit.Design.
+	OtherDesigns []Model
 	// Unchecked lists what keeps further models from running. The edit cannot pass unless it is empty.
 	Unchecked []Unchecked
 	// Prove, if the caller sets it, proves the edited modules and reports whether the proofs hold. Check calls it between
@@ -133,12 +137,14 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 		u := Unchecked{Problem: e.after.broken[module]}
 		importers := e.after.importersOf([]string{module})
 		list = slices.DeleteFunc(list, func(m Model) bool {
-			if importers[moduleName(m.Module)] {
+			if importers[moduleName(m.Module)] && (e.Design == "" || m.Tier == "" || m.Checks(e.Design)) {
 				u.Models = append(u.Models, m.Name)
 			}
 			return importers[moduleName(m.Module)]
 		})
-		p.Unchecked = append(p.Unchecked, u)
+		if e.Design == "" || u.Models != nil {
+			p.Unchecked = append(p.Unchecked, u)
+		}
 	}
 	var others []Model
 	for _, m := range list {
@@ -148,6 +154,8 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 		case e.configured[m.Name] || m.Tier == "":
 			p.Configured, p.Models = append(p.Configured, m.Name), append(p.Models, m)
 		case !p.touches(p.uses[m.Name]) && !p.touches(e.before.usedBy(m)):
+		case e.Design != "" && !m.Checks(e.Design):
+			p.OtherDesigns = append(p.OtherDesigns, m)
 		case m.witness() || p.testsChangedProperty(m):
 			p.Models = append(p.Models, m)
 		case m.Expect != ExpectPass || !checksProperties(e.after.config(m)):
@@ -232,8 +240,12 @@ func (p *Plan) users(id string, list []Model) []Model {
 	return slices.DeleteFunc(slices.Clone(list), func(m Model) bool { return !p.uses[m.Name][id] })
 }
 
-// Alters reports whether the edit changes the module in the named file.
+// Alters reports whether the edit changes the module in the named file, and that module belongs to the plan's design.
 func (p *Plan) Alters(file string) bool {
+	imports := func(m Model) bool { return p.edit.after.importedBy(m)[moduleName(file)] }
+	if p.edit.Design != "" && !slices.ContainsFunc(p.Models, imports) {
+		return false
+	}
 	return slices.ContainsFunc(p.Changes, func(c Change) bool { return strings.HasPrefix(c.Name+"!", moduleName(file)+"!") })
 }
 
@@ -259,12 +271,13 @@ func (m Model) quick() bool { return Within(m.Tier, "smoke") }
 // coverageCost is the factor by which counting the actions slows TLC down.
 const coverageCost = 2
 
-// Seconds estimates the processor time of the plan if every model passes, from the times in the manifest.
-func (p *Plan) Seconds() float64 {
+// Seconds estimates the processor time of the plan without the named models, if every model passes. It uses the times
+// in the manifest.
+func (p *Plan) Seconds(without ...string) float64 {
 	var total float64
 	for _, t := range p.turns {
 		switch {
-		case t.proof:
+		case t.proof || slices.Contains(without, t.Name):
 		case t.countsActions():
 			total += 2 * t.seconds() // the original runs too
 		default:

@@ -175,6 +175,8 @@ func (e *examination) reaches(outcomes []Outcome) (list []Reach) {
 			r.Note = "used by the proof"
 		case len(users) == 0 && len(e.users(c.Name, e.Omitted)) > 0:
 			r = e.beyondTier(c.Name, u)
+		case len(users) == 0 && len(e.users(c.Name, e.OtherDesigns)) > 0:
+			r.Note, r.skipped = "not checked, because only other designs use it", true
 		case u == nil && len(users) == 0:
 			r.Reached, r.Note = false, "no model uses it"
 		case u == nil:

@@ -87,7 +87,8 @@ func alternate(lanes ...lane) (merged []turn) {
 	return merged
 }
 
-// schedule orders the plan's models. First come the user's own configurations, and the tests of a changed property.
+// schedule orders the plan's models. First come the user's own configurations, the tests of a changed property and,
+// for one design, its cheapest model.
 // Then the kinds of check alternate. The larger models and the witnesses follow, and last those whose constants switch
 // the edit off. Every sample that can evaluate the edit has its first turn before any large model.
 func (p *Plan) schedule() {
@@ -124,6 +125,11 @@ func (p *Plan) schedule() {
 		slices.SortStableFunc(list, p.cheaper)
 	}
 	slices.SortStableFunc(rest, earlierTier)
+	if p.edit.Design != "" && small != nil { // its full turn gives an early pass
+		cheapest := turn{Model: small[0].Model}
+		first, small = append(first, cheapest), small[1:]
+		rest = slices.DeleteFunc(rest, func(t turn) bool { return t == cheapest })
+	}
 	p.turns = slices.Concat(first, alternate(
 		lane{4, slices.Concat(previews, samples)}, lane{livenessShare, liveness}, lane{1, small}, lane{1, []turn{{proof: true}}},
 	), rest, off)

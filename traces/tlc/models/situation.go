@@ -69,7 +69,11 @@ func (s *Sample) rareSituation(m Model) string {
 	list, _ := m.situations()
 	for _, wanted := range list {
 		if have, need := s.Situations[wanted.name], wanted.rate*s.Behaviours/100; have < need {
-			return fmt.Sprintf("the situation %s is too rare: %d behaviours reached it in %d steps, and the manifest requires %d", wanted.name, s.Behaviours, have, need)
+			problem := fmt.Sprintf("the situation %s is too rare: %d behaviours reached it in %d steps, and the manifest requires %d", wanted.name, s.Behaviours, have, need)
+			if have == 0 {
+				problem += fmt.Sprintf("; if your design rules it out, remove it from the situations of %s in %s", m.Name, Manifest)
+			}
+			return problem
 		}
 	}
 	return ""

@@ -3,6 +3,7 @@ package models
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -50,7 +51,7 @@ func TestTableOfSubjects(t *testing.T) {
 	for _, m := range list {
 		require.NotEmpty(t, m.Subjects, m.Name)
 	}
-	require.ErrorContains(t, Model{Subjects: "purge retries"}.checkSubjects(), `subject "retries"`)
+	require.ErrorContains(t, checkWords("subject", "purge retries", Subjects), `subject "retries"`)
 }
 
 // Each link from spec/README.md into Purge.tla leads to the definition that it names.
@@ -62,5 +63,24 @@ func TestLinksIntoPurge(t *testing.T) {
 		n, err := strconv.Atoi(link[2])
 		require.NoError(t, err)
 		require.Regexp(t, "^"+link[1]+`\b.*==`, lines[n-1])
+	}
+}
+
+// A model that imports the module of a design is listed under some design, so --design leaves none of them out.
+func TestModelsNameTheirDesigns(t *testing.T) {
+	r, err := readRevision(specDir)
+	require.NoError(t, err)
+	for _, m := range r.models {
+		extended := r.extendedBy(moduleName(m.Module))
+		if strings.HasPrefix(m.Module, "iggy/") || strings.HasPrefix(m.Module, "nisshi/") {
+			continue // these are other projects' designs
+		}
+		if slices.Contains(extended, "Ordered") || slices.Contains(extended, "OrderedGroup") {
+			require.NotEmpty(t, m.Designs, m.Name)
+		}
+		for module, design := range map[string]string{"Advance": "advance", "ResetRecordState": "reset-record", "Primary": "in-place"} {
+			require.True(t, m.Checks(design) || !slices.Contains(extended, module), "%s extends %s", m.Name, module)
+		}
+		require.True(t, m.Checks("in-place") || r.config(m).Value("InPlace") != "TRUE", m.Name)
 	}
 }
