@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 
 	"purgelab/impl/consensus"
@@ -134,7 +135,7 @@ func (r *Replica) verifyStep() error {
 //
 // It has two encodings. The short one is only Sessions, as a CBOR array or null. It is used while
 // the membership is unchanged and no earlier incarnation's log was taken over. The full one is the
-// byte fullExtraMark followed by the whole struct.
+// byte fullExtraMark followed by the whole struct. The records of evicted producers precede either.
 type extra struct {
 	_        struct{} `cbor:",toarray"`
 	Sessions []*session.Entry
@@ -174,10 +175,11 @@ func (r *Replica) restoreExtra(b []byte) error {
 // encode serializes the client sessions, Raft membership and history of incarnations for a
 // checkpoint. The sessions come from the given table, not from x.Sessions.
 func (x *extra) encode(sessions *session.Table) []byte {
+	b := sessions.AppendEvicted(nil)
 	if !x.full {
-		return discard.Prepend(x.discarded, sessions.Append(nil))
+		return discard.Prepend(x.discarded, sessions.Append(b))
 	}
-	b := sessions.Append(codec.AppendArray([]byte{fullExtraMark}, 4))
+	b = sessions.Append(codec.AppendArray(append(b, fullExtraMark), 4))
 	b = append(b, codec.Encode(x.Members)...)
 	b = append(b, codec.Encode(x.Starts)...)
 	return discard.Prepend(x.discarded, append(b, codec.Encode(x.Agreed)...))
@@ -188,6 +190,10 @@ func (x *extra) encode(sessions *session.Table) []byte {
 // before the first checkpoint.
 func (c *Config) decodeExtra(b []byte) (*extra, *session.Table, error) {
 	discarded, b, err := discard.Split(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	evicted, b, err := session.CutEvicted(b)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -208,6 +214,9 @@ func (c *Config) decodeExtra(b []byte) (*extra, *session.Table, error) {
 	var sessions *session.Table
 	if err == nil {
 		sessions, err = session.Restore(x.Sessions, c.Sessions)
+	}
+	if err == nil {
+		err = sessions.RestoreEvicted(evicted, cmp.Or(c.Evicted, defaultRetention))
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("decode the sessions and members of a checkpoint: %w", err)

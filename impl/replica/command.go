@@ -92,6 +92,7 @@ func newProposal(data []byte, c *command) proposal {
 // commandOf returns the command that is encoded in data, the log entry of op n. On a leader that
 // command is usually the oldest pending proposal, which is still in memory and needs no decoding.
 func (p *proposer) commandOf(n op.Number, data []byte) (*command, error) {
+	p.lastTaken = n
 	if len(p.pending) > 0 {
 		if next := p.pending[0]; bytes.Equal(next.data, data) {
 			p.dropOldest()

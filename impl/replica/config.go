@@ -49,6 +49,8 @@ type Config struct {
 	CheckpointBytes int64
 	// Sessions limits the session table; the least recently used session is evicted.
 	Sessions int
+	// Evicted bounds the records of evicted producers; the zero value selects the server's bounds.
+	Evicted ProducerRetention
 	// Plane is true if a metadata plane delivers every intent. A conditional intent is
 	// then not learned from the client that waits for it, because the client may arrive
 	// before a lower intent that must be settled first.

@@ -250,7 +250,7 @@ func (c *Clients) attempt(cl *client) {
 	cl.state = waiting
 	cl.sent++
 	cl.copies++
-	duplicated := c.links.sendRequest(to, requestPacket{cl.token, r}, r.Kind != op.Register && !c.o.mayRepeat(r))
+	duplicated := c.links.sendRequest(to, requestPacket{cl.token, r}, r.Kind != op.Register)
 	if s, ok := c.script.(Repeats); ok && r.Incarnation != 0 && (another || duplicated) {
 		s.Again(call)
 	}

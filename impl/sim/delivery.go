@@ -45,7 +45,9 @@ func (c *Cluster) deliverRequest(to int, slot int32) {
 		c.Effects.ToDead++
 		return
 	}
-	c.serve(&c.machines[to], q)
+	if !c.o.mayRepeat(q.req, c.now) {
+		c.serve(&c.machines[to], q)
+	}
 }
 
 // serve delivers a client's request to machine m's replica of the partition. It leaves it to the

@@ -153,7 +153,7 @@ func (f *fleet) runningShard(m *machine, h int) shard {
 func (f *fleet) config(m *machine, at shard) replica.Config {
 	return m.Config(at.partition, at.incarnation, replica.Config{
 		Members: host.Members(f.o.Replicas), Design: f.o.Design, Engine: f.engineOf(m), Variants: f.o.Variants, Policy: f.o.Policy,
-		CheckpointOps: f.o.CheckpointOps, Sessions: f.o.Sessions, SegmentBytes: f.o.SegmentBytes, JournalBytes: f.o.JournalBytes,
+		CheckpointOps: f.o.CheckpointOps, Sessions: f.o.Sessions, Evicted: f.o.retention(), SegmentBytes: f.o.SegmentBytes, JournalBytes: f.o.JournalBytes,
 		JournalRoom: f.o.JournalRoom, ElectionTicks: f.o.ElectionTicks, BookmarkSlack: f.o.BookmarkSlack,
 		PromptRemoval: f.o.PromptRemoval, CheckpointBytes: f.o.CheckpointBytes, Space: f.spaceOf(m),
 	})

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
 
@@ -11,8 +12,8 @@ import (
 // producer per shard, which restarts after any outcome but success, and occasionally at
 // random. It then takes a new ID or a higher epoch, and may resume at any sequence number.
 //
-// A batch that is valid as a producer's first is appended again if a copy arrives after the producer
-// was evicted. Kafka allows that duplicate but the checker does not, so such a batch is sent once.
+// A batch that is valid as a producer's first is appended again if a copy arrives after the partition has
+// forgotten the producer. That may happen only after the delivery timeout, so no copy is delivered later.
 
 // producers is the state that all simulated Kafka producers share.
 type producers struct {
@@ -37,15 +38,28 @@ const (
 	neverEvicts = 1 << 16
 	// maxBatchSkew bounds the difference between a batch's timestamp and the time, in milliseconds.
 	maxBatchSkew = 100
+	// deliveryTimeout is how long a producer sends a batch, in milliseconds.
+	deliveryTimeout = 500
 )
 
 // ofProducer reports whether r is a batch of an idempotent producer.
 func ofProducer(r *op.Request) bool { return r.Batch != nil && r.Batch.Producer >= 0 }
 
-// mayRepeat reports whether resending the Kafka batch r could append it twice. That can happen if a
-// replica may evict the producer's deduplication state, and would then accept r as a first batch.
-func (o *Options) mayRepeat(r *op.Request) bool {
-	return ofProducer(r) && (r.Batch.Sequence == 0 || r.Batch.Resume) && o.Sessions < neverEvicts
+// retention returns the replicas' bounds on the records of evicted producers. They are tight, so that runs
+// refuse new producers and forget old ones.
+func (o *Options) retention() replica.ProducerRetention {
+	age := op.Timestamp(deliveryTimeout + o.ClockSkew/Millisecond + 1)
+	return replica.ProducerRetention{Producers: 2 * o.Sessions, MinAge: age, MaxAge: 2 * age}
+}
+
+// mayRepeat reports whether delivering the Kafka batch r now could append it twice. That can happen if its
+// delivery timeout has passed, so that a replica may have forgotten the producer, and would accept r as a first batch.
+func (o *Options) mayRepeat(r *op.Request, now int64) bool {
+	if !ofProducer(r) || r.Batch.Sequence != 0 && !r.Batch.Resume || o.Sessions >= neverEvicts {
+		return false
+	}
+	earliestCreation := int64(r.Batch.Timestamp) - maxBatchSkew
+	return now/Millisecond >= earliestCreation+deliveryTimeout
 }
 
 // maybeBatch randomly turns the append r into a Kafka record batch, usually one of an idempotent
@@ -74,12 +88,14 @@ func (c *Clients) maybeBatch(cl *client, r *op.Request) {
 }
 
 // abandonsBatch reports whether a client must give up the Kafka batch r instead of resending it,
-// because two copies could both be appended.
+// because its delivery timeout has passed.
 func (c *Clients) abandonsBatch(cl *client, r *op.Request) bool {
-	if cl.copies == 0 || !c.o.mayRepeat(r) {
+	if !c.o.mayRepeat(r, c.now) {
 		return false
 	}
-	c.producers.abandoned++
+	if cl.copies > 0 {
+		c.producers.abandoned++
+	}
 	return true
 }
 

@@ -60,7 +60,7 @@ func (c *Clients) maybeSendStray(cl *client) {
 	case n < 6 && ofProducer(&r):
 		c.misnumber(&r)
 	}
-	if !c.o.mayRepeat(&r) {
+	if !c.o.mayRepeat(&r, c.now) {
 		c.sendStray(max(1, cl.leader[r.Partition]), &r)
 	}
 }

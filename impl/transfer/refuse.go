@@ -142,9 +142,10 @@ func (m *Message) CheckOffer() error {
 
 // A snapshot's manifest is sent as one message, so its estimated size is limited to MaxManifest
 // bytes. The estimate counts pieceBytes per segment file, bookmarkBytes per bookmark, and the size
-// of the caller's extra data. A partition of 1 GiB in 16 KiB segments uses half of the limit.
+// of the caller's extra data. A partition of 1 GiB in 16 KiB segments uses a quarter of the limit, and
+// the records of evicted producers at most half.
 const (
-	MaxManifest = 4 << 20
+	MaxManifest = 8 << 20
 
 	pieceBytes    = 33
 	bookmarkBytes = 64

@@ -352,7 +352,7 @@ func TestTooLarge(t *testing.T) {
 			require.True(t, ok)
 			require.Equal(t, TooLarge, why)
 		}
-		require.ErrorContains(t, m.Check(), "transfer: refused, too-large: manifest size in bytes: expected at most 4194304, got 41943")
+		require.ErrorContains(t, m.Check(), "transfer: refused, too-large: manifest size in bytes: expected at most 8388608, got 83886")
 	}
 	e := source(t, layouts[0], 0)
 	finish(t, e.Checkpoint(make([]byte, MaxManifest)))

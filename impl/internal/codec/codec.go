@@ -58,3 +58,9 @@ const Version2 = versionTag + "\x02"
 // CutVersion2 removes from the encoded value b the prefix that marks version 2 of its format, and
 // reports whether b had that prefix.
 func CutVersion2(b []byte) ([]byte, bool) { return bytes.CutPrefix(b, []byte(Version2)) }
+
+// Version3 is as Version2, for version 3.
+const Version3 = versionTag + "\x03"
+
+// CutVersion3 is as CutVersion2, for version 3.
+func CutVersion3(b []byte) ([]byte, bool) { return bytes.CutPrefix(b, []byte(Version3)) }

@@ -123,7 +123,8 @@ func (r *request) prepare(b *producedBatch) (*op.Request, error) {
 // resume retries an idempotent producer's batch that failed the sequence number check. Kafka lets an
 // unknown producer start at any sequence number, since the partition may have evicted it or the
 // topic may have been re-created. The first attempt refuses such a producer, and this retry allows
-// it. The producer's later batches, refused for the resulting gap, are retried in order too.
+// it, unless the record of its eviction shows a duplicate or a gap. The producer's later batches,
+// refused for the resulting gap, are retried in order too.
 //
 // If the preceding batch failed for good, this one is not retried, so that the producer can resend
 // both in order.

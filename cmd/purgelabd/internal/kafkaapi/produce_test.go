@@ -245,6 +245,7 @@ func TestEvictedProducerContinues(t *testing.T) {
 		requests = append(requests, produceRequest("t", b))
 	}
 	pipeline(requests...)
+	require.Equal(t, []int64{0}, pipeline(sequenced(0, 1)), "a retry after the eviction")
 	for range 2 { // the second time, they are retries
 		require.Equal(t, []int64{1025, 1026, 1027, 1028, 1029}, pipeline(sequenced(1, 1), sequenced(2, 1), sequenced(3, 1), sequenced(4, 1), sequenced(5, 1)))
 	}

@@ -34,30 +34,41 @@ func (p *producer) next() int32 {
 	return (last.Sequence + last.Count) & math.MaxInt32
 }
 
-func idempotent(req *op.Request) bool {
+// Idempotent reports whether req is a batch of an idempotent producer.
+func Idempotent(req *op.Request) bool {
 	return req.Kind == op.Append && req.Batch != nil && req.Batch.Producer >= 0
 }
 
-// checkBatch checks the epoch and sequence number of a batch from an idempotent Kafka producer, and
-// classifies the batch as new, a retry or rejected. It allows no gap in sequence numbers, because a gap
-// would let a batch overtake the retry of an earlier, refused one. op.Batch documents the rules.
+// MayBegin reports whether a table that does not know the producer of b would accept it.
+func MayBegin(b *op.Batch) bool { return b.Sequence == 0 || b.Resume }
+
+// checkBatch classifies a batch from an idempotent Kafka producer as new, a retry or rejected.
+// op.Batch documents the rules.
 func (t *Table) checkBatch(req *op.Request) (Status, op.Reply) {
-	b, e := req.Batch, t.byProducer[req.Batch.Producer]
+	if e := t.byProducer[req.Batch.Producer]; e != nil {
+		return e.producer.check(req)
+	}
+	if !MayBegin(req.Batch) {
+		return Rejected, op.Reply{Code: op.SessionExpired}
+	}
+	return Fresh, op.Reply{}
+}
+
+// check checks the epoch and sequence number of a batch of p. It allows no gap in sequence numbers, because a gap
+// would let a batch overtake the retry of an earlier, refused one.
+func (p *producer) check(req *op.Request) (Status, op.Reply) {
+	b := req.Batch
 	var next int32
 	switch {
-	case e == nil && b.Sequence != 0 && !b.Resume:
-		return Rejected, op.Reply{Code: op.SessionExpired}
-	case e == nil:
-		next = b.Sequence
-	case b.Epoch < e.producer.Epoch:
+	case b.Epoch < p.Epoch:
 		return Rejected, op.Reply{Code: op.StaleSequence}
-	case b.Epoch == e.producer.Epoch:
-		for _, old := range e.producer.Batches {
+	case b.Epoch == p.Epoch:
+		for _, old := range p.Batches {
 			if old.Sequence == b.Sequence && int(old.Count) == len(req.Payloads) {
 				return Retry, op.Reply{Position: old.Position, Timestamp: old.Timestamp, Start: -1}
 			}
 		}
-		next = e.producer.next()
+		next = p.next()
 	}
 	if b.Sequence != next {
 		return Rejected, op.Reply{Code: op.Mismatch}

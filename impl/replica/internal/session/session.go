@@ -6,7 +6,9 @@
 // retried poll reads the same range again, or finds that it is gone.
 //
 // An idempotent Kafka producer (op.Batch) has an entry too, which its first batch creates.
-// It may have several batches in flight, so its rules are stricter; see producer.go.
+// It may have several batches in flight, so its rules are stricter; see producer.go. Its
+// retries are recognized even after its eviction; see evicted.go. An evicted session needs no such
+// record, because all its requests are rejected.
 //
 // The table is replicated state. Only committed ops change it, in log order, so
 // every replica holds the same table and evicts the same sessions. It is stored in
@@ -41,6 +43,7 @@ type Table struct {
 	byID    map[op.Session]*Entry
 
 	byProducer map[int64]*Entry
+	evicted    records
 
 	// encoded is the encoding of the first len(ends) entries, none of which has changed
 	// since; ends[i] is where that of entry i ends.
@@ -90,6 +93,7 @@ func (t *Table) add(e *Entry) {
 		}
 		if evicted := t.entries[oldest]; evicted.producer != nil {
 			delete(t.byProducer, evicted.producer.ID)
+			t.remember(*evicted.producer)
 		} else {
 			delete(t.byID, evicted.ID)
 		}
@@ -123,7 +127,7 @@ const (
 // Check classifies a write as new (Fresh), a duplicate (Retry) or invalid (Rejected), by its session and
 // sequence number. Only a new write may be executed. For the others, the client gets the returned reply.
 func (t *Table) Check(req *op.Request) (Status, op.Reply) {
-	if idempotent(req) {
+	if Idempotent(req) {
 		return t.checkBatch(req)
 	}
 	if req.Session == 0 {
@@ -148,7 +152,7 @@ func (t *Table) Check(req *op.Request) (Status, op.Reply) {
 
 // Record remembers the reply to a mutation that was executed as op n.
 func (t *Table) Record(n op.Number, req *op.Request, reply op.Reply) {
-	if idempotent(req) {
+	if Idempotent(req) {
 		t.recordBatch(n, req, reply)
 	} else if e := t.byID[req.Session]; e != nil {
 		e.Sequence, e.Reply = req.Sequence, reply

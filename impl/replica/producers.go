@@ -1,0 +1,77 @@
+package replica
+
+import (
+	"errors"
+
+	"purgelab/impl/replica/internal/session"
+	"purgelab/model/op"
+)
+
+// ProducerRetention bounds the records of the idempotent producers that the session table has evicted.
+type ProducerRetention = session.Retention
+
+// defaultRetention protects a producer for twice librdkafka's delivery timeout, the longest default that
+// is not unlimited. While there is room, it keeps a producer for a day, as Kafka does.
+var defaultRetention = ProducerRetention{Producers: 1 << 14, MinAge: 10 * 60_000, MaxAge: 24 * 3600_000}
+
+var errTooManyProducers = errors.New("the partition remembers too many recent idempotent producers; let clients reuse theirs")
+
+// screenBatch keeps a batch of an idempotent producer out of the log if the session table might append it a
+// second time, or would have to forget a recent producer for it. It reports whether it has answered q.
+func (r *Replica) screenBatch(q Request) (answered bool) {
+	b, p := q.Op.Batch, &r.proposer
+	if !session.MayBegin(b) {
+		return r.sessions.HasRecord(b.Producer) && r.answerRetry(q)
+	}
+	if unapplied := int(r.lastOp()-r.applied) + len(p.pending); !r.sessions.MayEvict(unapplied) {
+		return false
+	}
+	// The table and the pending proposals must account for every op that can precede the batch.
+	if !r.readyToLead() || p.lastTaken > r.applied {
+		r.refuse(q.Token, op.NotReady)
+		return true
+	}
+	if r.answerRetry(q) {
+		return true
+	}
+	ahead, inFlight := p.pendingProducers(b.Producer)
+	switch status, reply := r.sessions.Recall(q.Op); {
+	case inFlight && len(p.pending) >= r.cfg.Sessions: // the table may append a copy, and evict its producer again
+		r.refuse(q.Token, op.Transient)
+	case inFlight && status == session.Rejected: // the pending batches may close the gap
+		r.refuse(q.Token, op.Transient)
+	case status == session.Rejected:
+		r.answer(q.Token, reply, 0)
+	case !r.sessions.HasRoom(b.Producer, ahead, op.Timestamp(r.now)):
+		r.warnRetry("refusing new producers", errTooManyProducers)
+		r.refuse(q.Token, op.Transient)
+	default:
+		return false
+	}
+	return true
+}
+
+// answerRetry answers a producer's batch if it has already been applied, and reports whether it did.
+func (r *Replica) answerRetry(q Request) bool {
+	status, reply := r.sessions.Recall(q.Op)
+	if status == session.Retry {
+		r.answerOnceStored(unsentAnswer{Answer: Answer{Token: q.Token, Reply: reply}, needs: r.applied, append: true})
+	}
+	return status == session.Retry
+}
+
+// pendingProducers returns how many pending proposals may add a producer to the session table, and whether any
+// proposal is a batch of the producer id.
+func (p *proposer) pendingProducers(id int64) (beginning int, found bool) {
+	for _, x := range p.pending {
+		req := &x.c.Request
+		if !session.Idempotent(req) {
+			continue
+		}
+		found = found || req.Batch.Producer == id
+		if session.MayBegin(req.Batch) {
+			beginning++
+		}
+	}
+	return beginning, found
+}
