@@ -22,7 +22,7 @@ func Account(events []Event, history []operation.Op) (lines []string) {
 		if f := Named(e.Fault); f != nil && f.AtCall {
 			lines = append(lines, e.listCalls(e.request(history))...)
 		}
-		if e.Overlap != "" && slices.ContainsFunc(history, func(o operation.Op) bool { return o.Process < 0 }) {
+		if e.Overlap != "" && slices.ContainsFunc(history, func(o operation.Op) bool { return o.F == operation.RecreateTopic && o.Call > e.From && o.Call < e.To }) {
 			lines = append(lines, "A request that overlapped the re-creation may have reached either topic. A violation counts only if neither fits.")
 		}
 		if e.Loss != nil {
@@ -41,8 +41,8 @@ func (e *Event) DescribeRace(history []operation.Op) string {
 	}
 	var others []string
 	for _, o := range history {
-		// A negative process marks the copy of a request that overlaps a re-creation.
-		if o.Call > first.Call && o.Call < e.To && o.Process >= 0 && (others == nil || o.Writes()) {
+		repeated := o.F == operation.RecreateTopic && o.Again
+		if o.Call > first.Call && o.Call < e.To && !repeated && (others == nil || o.Writes()) {
 			others = append(others, fmt.Sprintf("%q", o.DescribeRequest()))
 		}
 	}

@@ -73,7 +73,7 @@ func (p *Played) failInRace(request *operation.Op, failure error) {
 	if errors.Is(failure, context.Canceled) && request != nil { // see fault.Race.Timeout
 		failure = fmt.Errorf("%s: no answer after the release", request.F)
 	}
-	if failure != nil && !errors.Is(failure, traffic.ErrOverlap) {
+	if failure != nil {
 		p.RaceError, p.unserved = failure, request
 	}
 }

@@ -80,7 +80,6 @@ type stored struct {
 
 func requests(ops []operation.Op) (steps []timed) {
 	var messages []stored
-	appended := map[op.Payload]bool{}
 	settled := int64(operation.Never)
 	for i := range ops {
 		o := &ops[i]
@@ -88,12 +87,9 @@ func requests(ops []operation.Op) (steps []timed) {
 			settled = o.Under().Settled
 			steps = append(steps, timed{Step: Step{Verb: CatchUp}, from: settled})
 		}
-		// An append that overlapped a re-creation of the topic appears twice in the history.
-		if o.Outcome == operation.NoEffect || o.F == operation.Append && appended[o.Ask.Payloads[0]] {
+		// A step repeats its re-creation by itself.
+		if o.Outcome == operation.NoEffect || o.F == operation.RecreateTopic && o.Again {
 			continue
-		}
-		if o.F == operation.Append {
-			appended[o.Ask.Payloads[0]] = true
 		}
 		s := Step{Verb: o.F, Ask: o.Ask, Line: o.Line}
 		s.Ask.Session, s.Ask.Sequence, s.Ask.Intent, s.Ask.Incarnation, s.Ask.Expected = 0, nil, 0, 0, nil
@@ -190,4 +186,16 @@ func nearest(messages []stored, offset func(stored) (int64, bool)) (best Referen
 		}
 	}
 	return best
+}
+
+// SincePreviousTopic returns a copy of a history that begins with the creation of the topic before the one that exists at a
+// time. That topic may have left something behind.
+func SincePreviousTopic(ops []operation.Op, at int64) []operation.Op {
+	var previous, current int64
+	for _, o := range ops {
+		if o.F == operation.RecreateTopic && !o.Again && o.Call < at {
+			previous, current = current, o.Call
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(ops), func(o operation.Op) bool { return o.Call < previous })
 }

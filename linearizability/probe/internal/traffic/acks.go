@@ -59,7 +59,7 @@ func (c *client) sendAck(ctx context.Context, o operation.Op) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
-	o.Process, o.Partition = c.id+(1+len(c.unconfirmed))*c.options.Clients, c.connectedTo
+	o.Process = c.id + (1+len(c.unconfirmed))*c.options.Clients
 	c.recorder.invoke(&o)
 	if _, err := c.send(ctx, &o); err != nil {
 		c.recorder.complete(&o, err)
@@ -95,7 +95,7 @@ func (c *client) abandonDeliveries() {
 	}
 	for _, d := range unsettled {
 		o := d.request(operation.Return)
-		o.Process, o.Partition = c.id, c.connectedTo
+		o.Process = c.id
 		c.recorder.invoke(&o)
 		c.recorder.complete(&o, errClosed)
 	}

@@ -34,7 +34,10 @@ type client struct {
 	id          int
 	conn        adapter.Client // nil after an error
 	connections int
-	connectedTo op.Partition // the history partition that conn was opened for; see succession
+	// connectedAfter and calledAfter count the re-creations that had ended when conn was opened, and when the latest
+	// request was sent. overlapped is recreations.done as of that request's end.
+	connectedAfter, calledAfter int
+	overlapped                  chan struct{}
 	// healthyAfter is the number of faults before the latest fault-free period in which conn got an answer.
 	healthyAfter int
 	// patient is set during a request that gets more than Options.Timeout.
@@ -106,7 +109,7 @@ func (c *client) connect(ctx context.Context) error {
 	for c.connections++; c.isAtStoppedNode(); {
 		c.connections++
 	}
-	c.connectedTo = c.topics.connectsTo()
+	c.connectedAfter = c.recreations.count()
 	conn, err := c.broker.Connect(ctx, c.id+c.connections)
 	if err == nil {
 		c.conn, c.healthyAfter = conn, 0
@@ -156,7 +159,9 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 	})
 	c.noteResult(err)
 	c.noteLatency(time.Since(begin), err)
-	if err = c.leave(o, answer, err); err != nil {
+	o.Answer = answer
+	overlapped := c.leave(o, err)
+	if err != nil {
 		c.disconnect()
 		if v, ok := errors.AsType[*adapter.Violation](err); ok {
 			v.Reason += fmt.Sprintf(" (line %d)", o.Line)
@@ -181,6 +186,9 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 	}
 	if o.F == operation.Append && o.Answer.Code == op.OK {
 		c.written.Add(1)
+	}
+	if overlapped {
+		return nil
 	}
 	if pull && (c.profile.Has(operation.FeatureAcks) || c.profile.Has(adapter.Channels)) {
 		for _, r := range o.Answer.Records {

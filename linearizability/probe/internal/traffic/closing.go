@@ -9,9 +9,11 @@ import (
 	"purgelab/model/operation"
 )
 
-// firstReturner is the process of the first return that a closed channel causes. It lies above the
-// processes of the clients and of their unconfirmed acks.
-const firstReturner = 1_000_000
+// firstExtraProcess lies above the processes of the clients and of their unconfirmed acks.
+const firstExtraProcess = 1_000_000
+
+// extraProcess returns an unused process for the next operation, which stays pending while its client goes on.
+func (t *Traffic) extraProcess() int { return firstExtraProcess + t.recorder.lineCount() }
 
 // CloseConnection closes the connection of the client that polls the consumers. If the connection is a
 // channel, the broker must return its unacknowledged messages, but may take some time. The history
@@ -20,7 +22,7 @@ func (p *Player) CloseConnection() {
 	c := p.clients[0]
 	for _, d := range c.held {
 		if o := d.request(operation.Return); p.profile.Has(adapter.Channels) {
-			o.Process, o.Partition = firstReturner+p.Lines(), c.connectedTo
+			o.Process = p.extraProcess()
 			p.recorder.invoke(&o)
 			p.returning = append(p.returning, o)
 		}

@@ -94,7 +94,7 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 func (c *client) checkCounts(ctx context.Context, counts []operation.Op) (wrong []broker.Class) {
 	state := countedState{writes: c.recorder.writeCount(), stored: len(c.stored), bounds: c.generator.bounds()}
 	for _, o := range counts {
-		state.replies = append(state.replies, operation.Op{Partition: o.Partition, Ask: o.Ask, Answer: o.Answer})
+		state.replies = append(state.replies, operation.Op{Ask: o.Ask, Answer: o.Answer})
 	}
 	constant := !c.profile.Expires() && c.profile.AckWait == 0 && c.recorder.Counts().Unknown == 0
 	// A rejection holds only within one wait, because the history has that violation afterwards.

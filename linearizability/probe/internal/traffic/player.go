@@ -40,6 +40,7 @@ type Player struct {
 // messages may use the numbers 1 to reserved in their payloads. Any extra messages that the Player
 // appends get higher numbers, so that payloads stay unique.
 func (t *Traffic) Player(reserved int) *Player {
+	t.scripted = true
 	t.generator.payloads, t.generator.times = reserved, map[op.Payload]op.Timestamp{}
 	return &Player{Traffic: t, period: settling{client: t.clients[0], canaries: adapter.Keys[1:], scripted: true}}
 }
@@ -104,7 +105,7 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure
 			send = func() error {
 				ctx, cancel := context.WithTimeout(ctx, recreateTimeout)
 				defer cancel()
-				return p.Recreate(ctx)
+				return p.recreate(ctx, o)
 			}
 		}
 	case operation.Settle, operation.Return:

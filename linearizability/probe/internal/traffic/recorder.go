@@ -64,14 +64,15 @@ type Recorder struct {
 	faultFree bool
 	// failures holds the errors of the first maxFailures failed operations, by their line.
 	failures map[int]string
-	// unsureCuts holds, for each partition, the highest cutoff among the deletions that got no reply.
-	unsureCuts map[op.Partition]int64
+	// unsureCut is the highest cutoff among the current topic's deletions that got no reply. timedOutCut is that among
+	// the ones that timed out, which may also reach a later topic.
+	unsureCut, timedOutCut int64
 }
 
 // NewRecorder returns a recorder that passes the text of errors through redact.
 func NewRecorder(w io.Writer, redact *strings.Replacer) *Recorder {
 	s := &spool{out: w}
-	return &Recorder{start: time.Now(), redact: redact, spool: s, out: bufio.NewWriterSize(s, 8<<10), failures: map[int]string{}, unsureCuts: map[op.Partition]int64{}}
+	return &Recorder{start: time.Now(), redact: redact, spool: s, out: bufio.NewWriterSize(s, 8<<10), failures: map[int]string{}}
 }
 
 // Micros converts a time to the clock of the history.
@@ -155,6 +156,14 @@ func (r *Recorder) settled() {
 // requests of unknown outcome: they cannot take effect after it. Call Fence before the first request.
 func (r *Recorder) Fence(b adapter.Fencing) { r.fencer = &fencer{broker: b, inFlight: map[int]int64{}} }
 
+// fenceAll records that no earlier request of unknown outcome may take effect from now on.
+func (r *Recorder) fenceAll() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.timedOutCut = 0
+	r.nemesis("fence", jsonl.FenceValue(r.tick()))
+}
+
 // AllDown records that all nodes of the broker are down, and must be called during that outage. The
 // recorder uses outages to establish that writes of unknown outcome can no longer take effect. A
 // write that is still in flight could reach a restarted node, so the outage says nothing about it.
@@ -180,20 +189,17 @@ func (r *Recorder) invoke(o *operation.Op) {
 	if r.counts.Operations++; o.Writes() {
 		r.writes++
 	}
+	if o.F == operation.RecreateTopic {
+		r.unsureCut = r.timedOutCut
+	}
 	r.write(jsonl.AppendInvocation(r.out.AvailableBuffer(), o, r.now()))
 	if o.Call, o.Line = r.last, r.lines; r.fencer != nil && o.Writes() {
 		r.fencer.invoked(o)
 	}
 }
 
-// moment is the line and the time of an event in the history.
-type moment struct {
-	line int
-	time int64
-}
-
 // complete records the answer, or the error that the client got instead.
-func (r *Recorder) complete(o *operation.Op, failure error) moment {
+func (r *Recorder) complete(o *operation.Op, failure error) {
 	end := jsonl.Completion{Type: jsonl.OK, Answer: &o.Answer, Again: o.Again}
 	if failure != nil {
 		if end = (jsonl.Completion{Type: jsonl.Info, Note: r.note(failure.Error())}); errors.Is(failure, adapter.ErrNoEffect) || !o.Writes() {
@@ -218,21 +224,22 @@ func (r *Recorder) complete(o *operation.Op, failure error) moment {
 		r.counts.Failed++
 	case end.Type == jsonl.Info:
 		if r.counts.Unknown++; o.Removes() {
-			r.unsureCuts[o.Partition] = max(r.unsureCuts[o.Partition], cutoffOf(o))
+			r.unsureCut = max(r.unsureCut, cutoffOf(o))
+		}
+		if o.Removes() && IsTimeout(failure) {
+			r.timedOutCut = max(r.timedOutCut, cutoffOf(o))
 		}
 	case o.Removes() && acknowledged:
 		r.counts.Purges++
 	}
 	r.write(jsonl.AppendCompletion(r.out.AvailableBuffer(), o, end, r.now()))
-	at := moment{r.lines, r.last}
 	if r.fencer == nil || !o.Writes() {
-		return at
+		return
 	}
 	if before, ok := r.fencer.completed(o, acknowledged, end.Type == jsonl.Info, r.last); ok {
 		r.counts.Fences++
 		r.nemesis("fence", jsonl.FenceValue(before))
 	}
-	return at
 }
 
 // cutoffOf returns the offset below which a deletion may remove messages. A deletion of everything takes the
@@ -244,11 +251,11 @@ func cutoffOf(deletion *operation.Op) int64 {
 	return math.MaxInt64
 }
 
-// unsureCut returns the offset below which a deletion of unknown outcome may have removed messages, or 0.
-func (r *Recorder) unsureCut(p op.Partition) int64 {
+// unsureCutoff returns the offset below which a deletion of unknown outcome may have removed messages, or 0.
+func (r *Recorder) unsureCutoff() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.unsureCuts[p]
+	return r.unsureCut
 }
 
 func (r *Recorder) note(text string) string { return excerpt.Message(r.redact.Replace(text)) }

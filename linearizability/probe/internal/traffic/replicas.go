@@ -45,7 +45,7 @@ func (s *settling) compareReplicas(ctx context.Context) error {
 			}
 		}
 		if slices.Contains(s.profile.Allow, "undone-cuts") {
-			dropUndoneCuts(logs, s.stored, s.recorder.unsureCut(s.topics.connectsTo()))
+			dropUndoneCuts(logs, s.stored, s.recorder.unsureCutoff())
 		}
 		return !slices.ContainsFunc(logs, func(l replicaLog) bool { return !l.equal(logs[0]) }), nil
 	}

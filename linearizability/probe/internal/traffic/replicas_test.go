@@ -77,8 +77,9 @@ func TestUndoneCutsExcuseOnlyWhatADeletionCovered(t *testing.T) {
 	} {
 		r, logs := NewRecorder(io.Discard, strings.NewReplacer()), parseLogs(held)
 		r.complete(&operation.Op{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(c.cutoff)}}, c.failure)
-		dropUndoneCuts(logs, parseLogs(held)[0], r.unsureCut(0))
+		dropUndoneCuts(logs, parseLogs(held)[0], r.unsureCutoff())
 		require.Equal(t, parseLogs(c.want), logs, c.why)
-		require.Zero(t, r.unsureCut(1), "a topic that is created again has had no deletion")
+		r.invoke(&operation.Op{F: operation.RecreateTopic})
+		require.Zero(t, r.unsureCutoff(), "a topic that is created again has had no deletion")
 	}
 }

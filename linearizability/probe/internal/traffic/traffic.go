@@ -41,8 +41,6 @@ type Options struct {
 	MaxPurgeDelay time.Duration
 	// Contract, if not nil, tells whether the broker's counters have caught up.
 	Contract *contract.Contract
-	// AssignsOverlaps is set if the caller passes the history to AssignOverlaps.
-	AssignsOverlaps bool
 	// Neighbours is nil unless other scripts share the broker.
 	Neighbours Neighbours
 	// Stuck, if not nil, lets a script record a wrong counter early, rather than keep those scripts waiting.
@@ -60,7 +58,9 @@ type Traffic struct {
 	generator *generator
 	pacer     pacer
 	clients   []*client
-	topics    succession
+	// scripted is set if a Player sends the requests.
+	scripted    bool
+	recreations recreations
 
 	// Only Settle uses these: the longest delay of a purge so far, round-robin counters that select
 	// the consumer to drain during a wait and directly after a purge, and the number of waits that
@@ -97,7 +97,7 @@ type Traffic struct {
 func New(b adapter.Broker, p *adapter.Profile, r *Recorder, o Options) *Traffic {
 	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate), appending: make(chan struct{})}
 	random := rand.New(rand.NewPCG(o.Seed, 0))
-	t.topics.inFlight, t.unacked = map[*client]*flight{}, map[string][]operation.Record{}
+	t.unacked = map[string][]operation.Record{}
 	v := plainVariation
 	if o.Varied {
 		v = drawVariation(random)
@@ -135,19 +135,6 @@ func (t *Traffic) Inspect(ctx context.Context) error {
 		}
 		return err
 	})
-}
-
-// Recreate deletes the topic, creates it again, and reads the new topic's contents. The history
-// records the new topic under a new partition number, so that it is checked as a separate log.
-// Recreate must not be called during Run.
-func (t *Traffic) Recreate(ctx context.Context) error {
-	t.Close()
-	if err := t.broker.(adapter.Recreating).Recreate(ctx); err != nil {
-		return err
-	}
-	t.topics.partition++
-	t.generator.restart()
-	return t.Inspect(ctx)
 }
 
 // Overdue returns the number of timeouts while waiting for the broker to catch up. After each one, a

@@ -129,11 +129,7 @@ func Transcript(p *play.Recording, v check.Violation) (_ *script.Script, cited [
 			cited, end = append(cited, s.Line), max(end, s.Call, s.Return)
 		}
 		decisive := ops[slices.IndexFunc(ops, func(o operation.Op) bool { return o.Line == cited[len(cited)-1] })]
-		first := decisive.Partition
-		if slices.ContainsFunc(ops, func(o operation.Op) bool { return o.F == operation.RecreateTopic && o.Partition == first }) {
-			first-- // the deleted topic may have left something behind
-		}
-		ops = slices.DeleteFunc(slices.Clone(ops), func(o operation.Op) bool { return o.Partition < first || o.Partition > decisive.Partition })
+		ops = script.SincePreviousTopic(ops, decisive.Call)
 		for i := range ops {
 			if o := &ops[i]; o.Outcome == operation.NoEffect && slices.Contains(cited, o.Line) {
 				o.Outcome = operation.Unknown // keeps its step, because the violation is that it fails

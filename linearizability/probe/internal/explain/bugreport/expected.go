@@ -9,6 +9,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -29,7 +30,7 @@ const (
 // nil if it finds none, or too many. The contract may allow further ones.
 func acceptedReplies(c *contract.Contract, h *contract.History, cited []*operation.Op) []string {
 	wrong := cited[len(cited)-1]
-	ops := slices.DeleteFunc(slices.Clone(h.Foreign), func(o operation.Op) bool { return o.Partition != wrong.Partition || o.Call > wrong.Return })
+	ops := slices.DeleteFunc(script.SincePreviousTopic(h.Foreign, wrong.Call), func(o operation.Op) bool { return o.Call > wrong.Return })
 	messages := storedMessages(ops)
 	if wrong.Outcome != operation.Answered || len(ops) > maxOperations || len(messages) > maxMessages {
 		return nil

@@ -71,7 +71,7 @@ func (p probe) timeline(violations []check.Violation) report.Run {
 	}
 	for _, v := range violations {
 		if cited := p.evidence(v); len(cited) > 0 && len(v.Shown) > 0 {
-			found := check.Result{Partition: cited[len(cited)-1].Partition, Violations: []check.Violation{v}}
+			found := check.Result{Violations: []check.Violation{v}}
 			shown.Violations = append(shown.Violations, report.Checked(p.History, []check.Result{found}, report.Microseconds).Violations...)
 		}
 	}

@@ -42,9 +42,6 @@ func (t *Target) connect(topic Topic, job Job, m *member) *Session {
 	s := &Session{target: t, job: job, member: m, patience: t.Start, recording: Recording{Topic: topic}}
 	history := cmp.Or(job.Stream, io.Discard)
 	if job.Script != nil {
-		if topic.AssignsOverlaps = job.Script.RacesRecreation(); topic.AssignsOverlaps {
-			history = io.Discard // see assignOverlaps
-		}
 		history, s.recording.Played = io.MultiWriter(&s.history, history), make([]script.Played, len(job.Script.Steps)+1)
 	}
 	recorder := traffic.NewRecorder(history, cmp.Or(topic.Secrets, strings.NewReplacer()))
@@ -164,9 +161,6 @@ func (s *Session) Finish(ctx context.Context, err error) *Recording {
 	r.Incomplete = errors.Join(err, s.Recorder.Flush())
 	r.History, r.Counts, r.Errors = s.history.Bytes(), s.Recorder.Counts(), s.Recorder.Failures()
 	r.Health, r.Overdue, r.Observed = clients.Health(), clients.Overdue() > 0, adapter.Observed(r.Topic.Broker)
-	if s.job.Script != nil && s.job.Script.RacesRecreation() {
-		s.assignOverlaps(ctx, &r)
-	}
 	r.Past = sync.OnceValues(func() (*traffic.Past, error) { return clients.Past(r.History) })
 	if s.member != nil {
 		r.Events = slices.Concat(r.Events, s.member.Events)
@@ -187,22 +181,6 @@ func (t *Target) checkDataDirectory(events []fault.Event) error {
 		}
 	}
 	return nil
-}
-
-// assignOverlaps gives a recording its final history, and only then streams that; see traffic.Traffic.AssignOverlaps.
-func (s *Session) assignOverlaps(ctx context.Context, r *Recording) {
-	var moved map[int]int
-	r.History, moved = s.Clients.AssignOverlaps(ctx, r.History)
-	for _, step := range r.Played {
-		for i, line := range step.Lines {
-			if to, ok := moved[line]; ok && !slices.Contains(step.Lines, to) {
-				step.Lines[i] = to
-			}
-		}
-	}
-	if _, err := cmp.Or(s.job.Stream, io.Discard).Write(r.History); err != nil {
-		r.Incomplete = errors.Join(r.Incomplete, err)
-	}
 }
 
 // noteLackingCall makes a recording incomplete if the disk has refused a call that Linux has. The broker is not to
