@@ -264,7 +264,7 @@ func TestSearchFindsAMissingBarrier(t *testing.T) {
 	require.Equal(t, found.Replays, found.Reproduced)
 	require.Regexp(t, `(?s)kept:\n +the removal of test/bookmarks/consumer-1.*an fsync of test after the rename of test/log.tmp to test/log, and before the removal`, string(readFile(t, found.Report)))
 	require.True(t, found.DiskReplay.Unlikely(), "ext4 keeps changes of names in order")
-	require.Contains(t, found.DiskReplay.Caveats()[1], "syncfs")
+	require.Len(t, found.DiskReplay.Caveats(), 1)
 }
 
 // The reply is sent before the broker makes any call, and the recording must not miss that.

@@ -30,6 +30,9 @@ const (
 	Close = "close"
 )
 
+// AllFiles is the path of the Fsync that stands for a sync or a syncfs.
+const AllFiles = "(all)"
+
 // Any is the kind of a Selector that matches every call.
 const Any = "any"
 

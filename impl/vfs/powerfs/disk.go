@@ -4,9 +4,9 @@
 // durable after fsync of its file, and a create, rename or unlink after fsync of its directory. That is
 // all that POSIX promises, and less than common file systems give. An Image is one of those.
 //
-// A Disk has no special files, extended attributes or RENAME_WHITEOUT; see Disk.Lacking. The kernel does not tell it
-// of a sync, syncfs or sync_file_range, nor of the range of a synchronous write with O_DIRECT or RWF_DSYNC, which
-// therefore syncs the whole file. It stores owners and permissions but does not enforce them, a read leaves
+// A Disk has no special files, extended attributes or RENAME_WHITEOUT; see Disk.Lacking. It sees sync and syncfs only
+// in the programs that Start has started. The kernel does not tell it the range of a synchronous write with O_DIRECT or
+// RWF_DSYNC, which therefore syncs the whole file. It stores owners and permissions but does not enforce them, a read leaves
 // the access time, and a power loss keeps the latest times, owners and permissions.
 //
 // A State names one outcome of a power loss. A Snapshot yields the files of any such outcome later, so one
@@ -27,6 +27,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path"
 	"slices"
 	"strings"
@@ -53,6 +54,7 @@ type Disk struct {
 	dir     string
 	anyUser bool         // see MountKind
 	unmount func() error // nil while it is not mounted
+	starter *starter     // nil while it is not mounted, and on a Host
 	hosted
 	openFiles
 
@@ -126,6 +128,12 @@ func BetweenMounts(f func() error) error {
 	return f()
 }
 
+// Start implements Volume. The disk serves the sync and syncfs calls of the program and its descendants. Unless this process
+// runs as root, they cannot gain privileges, as through sudo.
+func (d *Disk) Start(cmd *exec.Cmd) error {
+	return BetweenMounts(func() error { return d.starter.start(cmd) })
+}
+
 // Available reports whether this machine can mount a disk.
 var Available = sync.OnceValue(func() bool {
 	dir, err := os.MkdirTemp("", "purgelab-probe-")
@@ -160,6 +168,7 @@ func (d *Disk) Unmount() error {
 		return err
 	}
 	d.unmount = nil
+	d.releaseStarter()
 	return nil
 }
 

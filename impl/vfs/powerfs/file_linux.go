@@ -111,8 +111,10 @@ func (f *file) truncate(size int64) error {
 
 func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	defer f.lock()()
-	if status := f.read(Open); status != fs.OK {
-		return nil, 0, status
+	if flags&writeBackFlags != writeBackFlags {
+		if status := f.read(Open); status != fs.OK {
+			return nil, 0, status
+		}
 	}
 	return f.newHandle(flags), f.disk.openOptions(flags), fs.OK
 }

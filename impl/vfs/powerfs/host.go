@@ -3,9 +3,11 @@ package powerfs
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 
 	"purgelab/impl/vfs/crashfs"
 )
@@ -15,13 +17,10 @@ import (
 // a crash reaches only the old disk. Trap.Reads does not see all reads and closes of these disks.
 // A Host is not safe for concurrent use.
 type Host struct {
-	root        *Disk // has the mount, and no files
-	boots       uint64
-	*writeBacks // a pointer keeps Host comparable
-}
-
-// writeBacks is what Host.WriteBack needs.
-type writeBacks struct {
+	root  *Disk // has the mount, and no files
+	boots uint64
+	// mu guards disks, which a program's sync reads.
+	mu    sync.Mutex
 	disks []*Disk
 	// passOn makes the kernel pass on the changed pages of an open file, and waits for that. It is nil if this
 	// kernel has no call that does so.
@@ -34,7 +33,10 @@ func MountHost() (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Host{root: &Disk{dir: dir}, writeBacks: &writeBacks{}}
+	if dir, err = filepath.EvalSymlinks(dir); err != nil { // serveSync compares it with the kernel's paths
+		return nil, err
+	}
+	h := &Host{root: &Disk{dir: dir}}
 	if err := h.mount(); err != nil {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
@@ -47,7 +49,17 @@ func (h *Host) Close() error {
 	if err := h.unmount(); err != nil {
 		return err
 	}
+	h.root.releaseStarter()
 	return os.Remove(h.root.dir)
+}
+
+// Start is Disk.Start for a program that uses the host's disks.
+func (h *Host) Start(cmd *exec.Cmd) error { return h.root.Start(cmd) }
+
+func (h *Host) allDisks() []*Disk {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.disks)
 }
 
 // Boot adds a disk that continues from a snapshot, with its unsynced changes. The disk is empty if from is nil.
@@ -66,13 +78,17 @@ func (h *Host) Boot(from *Snapshot) *Disk {
 		d.recount()
 	}
 	h.attach(d)
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	h.disks = append(h.disks, d)
 	return d
 }
 
 // Remove frees a disk of the host.
 func (h *Host) Remove(d *Disk) {
+	h.mu.Lock()
 	h.disks = slices.DeleteFunc(h.disks, func(other *Disk) bool { return other == d })
+	h.mu.Unlock()
 	h.detach(d)
 }
 
@@ -81,7 +97,7 @@ func (h *Host) Remove(d *Disk) {
 //
 // MountHost tests that the kernel does so. If it does not, WriteBack fails once a program has used a mapping.
 func (h *Host) WriteBack() (err error) {
-	for _, d := range h.disks {
+	for _, d := range h.allDisks() {
 		err = errors.Join(err, h.writeBack(d, func(string) bool { return true }))
 	}
 	return err

@@ -25,7 +25,7 @@ func (h *Host) mount() error {
 	h.root.reset(crashfs.New())
 	root := &parent{disk: h.root}
 	h.root.top = root.EmbeddedInode()
-	return h.root.serve(root)
+	return h.root.serve(root, h.allDisks)
 }
 
 // parent is a directory above a disk of a Host. A log may fsync it, to make the name of its own directory durable.
@@ -96,10 +96,10 @@ func (d *Disk) number(inode uint64) uint64 { return d.boot<<32 | inode }
 // close, because that ends ext4's flush of a truncated file, but not that of writeBack, which the program has not made.
 func (d *Disk) openOptions(flags uint32) uint32 {
 	switch {
-	case d.top == nil:
-		return 0
 	case flags&writeBackFlags == writeBackFlags:
 		return fuse.FOPEN_KEEP_CACHE | fuse.FOPEN_NOFLUSH
+	case d.top == nil:
+		return 0
 	}
 	return fuse.FOPEN_KEEP_CACHE
 }

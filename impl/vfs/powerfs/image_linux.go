@@ -67,6 +67,9 @@ func mountImage(kind, dir string, anyUser bool) (_ Volume, err error) {
 	return m, m.Sync()
 }
 
+// Start implements Volume.
+func (m *Image) Start(cmd *exec.Cmd) error { return BetweenMounts(cmd.Start) }
+
 // newFile creates a sparse file of the size of an image, calls fill, and removes the file's name.
 func (m *Image) newFile(fill func(*os.File) error) (*os.File, error) {
 	f, err := os.CreateTemp(filepath.Dir(m.dir), "image-")

@@ -23,10 +23,14 @@ import (
 
 func (d *Disk) mount() error {
 	d.recount()
-	return d.serve(&directory{inode{disk: d, attributes: d.attributesOf(".")}})
+	return d.serve(&directory{inode{disk: d, attributes: d.attributesOf(".")}}, func() []*Disk { return []*Disk{d} })
 }
 
-func (d *Disk) serve(top fs.InodeEmbedder) error {
+// serve mounts a directory. A sync or a syncfs of a program that Start starts then reaches the given disks.
+func (d *Disk) serve(top fs.InodeEmbedder, disks func() []*Disk) (err error) {
+	if d.starter, err = takeStarter(disks); err != nil {
+		return fmt.Errorf("%w, and a seccomp listener for sync and syncfs: %w", ErrUnavailable, err)
+	}
 	mounting.Lock()
 	defer mounting.Unlock()
 	// All changes pass through the kernel, so its caches stay valid until the unmount.
@@ -50,6 +54,7 @@ func (d *Disk) serve(top fs.InodeEmbedder) error {
 		err = server.WaitMount()
 	}
 	if err != nil {
+		d.releaseStarter()
 		return fmt.Errorf("%w: access to /dev/fuse, and root or fusermount3 (package fuse3): %w", ErrUnavailable, err)
 	}
 	d.unmount = func() error {

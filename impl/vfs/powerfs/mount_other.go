@@ -2,7 +2,10 @@
 
 package powerfs
 
-import "errors"
+import (
+	"errors"
+	"os/exec"
+)
 
 func (d *Disk) mount() error { return ErrUnavailable }
 
@@ -24,3 +27,9 @@ func (d *Disk) awaitCloses() {}
 
 func (h *Host) chooseWriteBack()                         {}
 func (h *Host) writeBack(*Disk, func(string) bool) error { return ErrUnavailable }
+
+// starter is empty, because only Linux mounts a Disk.
+type starter struct{}
+
+func (*starter) start(*exec.Cmd) error { return ErrUnavailable }
+func (d *Disk) releaseStarter()        {}

@@ -81,6 +81,10 @@ func (h *Host) writeBack(d *Disk, wanted func(path string) bool) error {
 		}
 		return nil
 	}
+	return d.passOnMapped(h.passOn, wanted)
+}
+
+func (d *Disk) passOnMapped(passOn func(fd int) error, wanted func(path string) bool) error {
 	for _, name := range slices.DeleteFunc(d.mappablePaths(), func(name string) bool { return !wanted(name) }) {
 		path := filepath.Join(d.dir, name)
 		fd, err := unix.Open(path, writeBackFlags|unix.O_CLOEXEC, 0)
@@ -89,7 +93,7 @@ func (h *Host) writeBack(d *Disk, wanted func(path string) bool) error {
 		} else if err != nil {
 			return &os.PathError{Op: "open", Path: path, Err: err}
 		}
-		if err := errors.Join(h.passOn(fd), unix.Close(fd)); err != nil {
+		if err := errors.Join(passOn(fd), unix.Close(fd)); err != nil {
 			return &os.PathError{Op: "write back", Path: path, Err: err}
 		}
 	}

@@ -135,7 +135,9 @@ func (p periodicCalls) filter(named powerfs.Selector) func(powerfs.Call) bool {
 		case p.has(c):
 			return !specific || !named.Matches(c)
 		case c.Kind != powerfs.Fsync && slices.Contains(powerfs.CallKinds, c.Kind):
-			changed[c.Path], changed[path.Dir(c.Path)] = true, true
+			for _, synced := range []string{c.Path, path.Dir(c.Path), powerfs.AllFiles} {
+				changed[synced] = true
+			}
 		}
 		return false
 	}

@@ -104,7 +104,7 @@ func (r *DiskReplay) Caveats() []string {
 	} else if r.Replays > 0 {
 		state = "POSIX allows this state; the replays on " + r.Disk + " did not leave it"
 	}
-	return []string{state, "the FUSE disk does not see syncfs or sync, so disregard this failure if the broker relies on them"}
+	return []string{state}
 }
 
 func (r *DiskReplay) String() string {

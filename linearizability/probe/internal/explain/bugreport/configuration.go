@@ -58,8 +58,7 @@ func (p probe) describeDisk() string {
 	case "":
 		return ""
 	case powerfs.FUSE:
-		return "- Disk: simulated. A power loss may drop each write whose file was not fsynced, and each new name, rename or removal whose directory was not. " +
-			"The disk does not see `syncfs`, so disregard such a loss if the broker relies on that call.\n"
+		return "- Disk: simulated. A power loss may drop each write whose file was not fsynced, and each new name, rename or removal whose directory was not.\n"
 	default:
 		return fmt.Sprintf("- Disk: %s on a loop device. A power loss drops what the kernel has not yet written to that device.\n", disk)
 	}

@@ -206,7 +206,7 @@ func (c *Cluster) Start(nodes []int) (err error) {
 			continue
 		}
 		n.starting.Lock()
-		n.latest, err = StartProcess(n.Command, n.Dir, n.log)
+		n.latest, err = startProcess(n.disk, n.Command, n.Dir, n.log, nil, nil)
 		n.process.Store(n.latest)
 		if n.starting.Unlock(); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)

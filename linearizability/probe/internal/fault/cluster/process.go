@@ -25,6 +25,11 @@ func StartProcess(command Command, dir, log string) (*Process, error) {
 
 // StartPiped is StartProcess with the given standard input and output, if they are not nil.
 func StartPiped(command Command, dir, log string, stdin, stdout *os.File) (*Process, error) {
+	return startProcess(nil, command, dir, log, stdin, stdout)
+}
+
+// startProcess is StartPiped for a program that uses a disk, which may be nil.
+func startProcess(disk powerfs.Volume, command Command, dir, log string, stdin, stdout *os.File) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
@@ -36,7 +41,12 @@ func StartPiped(command Command, dir, log string, stdin, stdout *os.File) (*Proc
 	if stdin != nil {
 		cmd.Stdin, cmd.Stdout = stdin, stdout
 	}
-	if err := powerfs.BetweenMounts(cmd.Start); err != nil {
+	if disk != nil {
+		err = disk.Start(cmd)
+	} else {
+		err = powerfs.BetweenMounts(cmd.Start)
+	}
+	if err != nil {
 		return nil, err
 	}
 	p := &Process{cmd: cmd, done: make(chan struct{})}
