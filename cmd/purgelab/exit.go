@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+
+	"purgelab/impl/vfs/powerfs"
 )
 
 // Exit codes, as every command uses them.
@@ -74,7 +76,7 @@ func codeOf(err error) int {
 		return exitPass
 	}
 	var e *exitError
-	if errors.As(err, &e) {
+	if errors.As(err, &e) && !errors.Is(err, powerfs.ErrUnavailable) { // a missing FUSE is never the user's mistake
 		return e.code
 	}
 	return exitUndecided

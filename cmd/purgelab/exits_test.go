@@ -9,6 +9,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/vfs/powerfs"
 )
 
 // cmdExits implements the script command `exits CODE PROGRAM ARG…`, which requires a specific
@@ -48,5 +50,6 @@ func TestCodeOf(t *testing.T) {
 	require.Equal(t, exitUndecided, codeOf(errors.New("disk full")))
 	require.Equal(t, exitViolated, codeOf(fmt.Errorf("run 3: %w", exitWith(exitViolated))))
 	require.Equal(t, exitUsage, codeOf(usageError("seed %q", "x")))
+	require.Equal(t, exitUndecided, codeOf(usageError("the adapter: %w", powerfs.ErrUnavailable)))
 	require.NoError(t, exitWith(exitPass))
 }

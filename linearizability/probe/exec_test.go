@@ -151,7 +151,6 @@ func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {
 	suite.Integration(t)
 	for message, edit := range map[string][]string{
 		"response to poll, ignored fields: received":   {`{"records":`, `{"received":`},
-		"response to poll has no records":              {`return {"records":`, `return {} #`},
 		`response to append has the unknown field "x"`: {`{"type": "ok"}`, `{"type": "ok", "x": 1}`},
 	} {
 		t.Run(message, func(t *testing.T) {
@@ -164,6 +163,16 @@ func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {
 			require.Contains(t, strings.Join(r.Warnings, "\n"), message)
 		})
 	}
+}
+
+// Go's omitempty does this to an adapter, which would then hide every loss.
+func TestEmptyPollWithoutRecordsRulesOutAPass(t *testing.T) {
+	suite.Integration(t)
+	o := exampleAdapter(t, `return {"records":`, `return {} if not rows else {"records":`)
+	o.Replay = workload(t, "append m1\ndelete-records at=-1\n")
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "response to poll has no records")
 }
 
 func TestMaxPurgeDelayNeedsALatePurge(t *testing.T) {

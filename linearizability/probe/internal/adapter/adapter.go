@@ -123,6 +123,9 @@ type Config struct {
 	// Warn tells the user at once about something that does not stop the probe. It is safe
 	// for concurrent use, and drops repetitions.
 	Warn func(format string, args ...any)
+	// Doubt takes the reason why the history cannot show what it should. The probe can then fail, but not pass. It is safe
+	// for concurrent use.
+	Doubt func(error)
 }
 
 // Server configures the target purgelabd. In Storage and Args, the probe replaces {node}

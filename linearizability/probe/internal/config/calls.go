@@ -48,8 +48,10 @@ func (o *Config) checkCalls() error {
 			return fmt.Errorf("the step %q needs --store %s", step, storeproxy.Server{Kind: kind, Addr: "HOST:PORT"})
 		case kind != "" && o.Store != "" && kind != o.StoreServer().Kind:
 			return fmt.Errorf("the step %q names a file system call, but with --store the faults hit the calls to the store", step)
+		case step.Holds() && step.Role != "" && !o.Local():
+			return fmt.Errorf("the step %q needs a broker that the probe starts", step)
 		case step.Holds() && step.Role != "" && o.OnlySkews():
-			return fmt.Errorf("the step %q needs --store, or FUSE on Linux", step)
+			return fmt.Errorf("the step %q cannot hold its call: %w", step, powerfs.ErrUnavailable)
 		}
 	}
 	return nil

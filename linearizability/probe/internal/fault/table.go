@@ -3,8 +3,6 @@ package fault
 import (
 	"math/rand/v2"
 	"slices"
-
-	"purgelab/impl/vfs/powerfs"
 )
 
 // Table lists every fault, in the order of the command's help. Options, scripts, shrinking and bug reports read
@@ -43,9 +41,6 @@ func Draw(r *rand.Rand, nodes int, realDisk bool) (names []string) {
 	faults := slices.Clone(drawn)
 	if nodes > 1 {
 		faults = append(faults, drawnInCluster...)
-	}
-	if !powerfs.Available() {
-		faults = slices.DeleteFunc(faults, func(f *Fault) bool { return f.Needs&Disk != 0 })
 	}
 	pair := []*Fault{faults[r.IntN(len(faults))], append(faults, KillBookmark)[r.IntN(len(faults)+1)]}
 	if r.IntN(2) == 0 || pair[0].ErasesNode || pair[1].ErasesNode {

@@ -72,10 +72,11 @@ func TestEveryReportQuotesTheComparison(t *testing.T) {
 	}
 }
 
-func TestLostFeatureIsListed(t *testing.T) {
+func TestLostFeatureRulesOutAPass(t *testing.T) {
 	s := (&world{own: always(emptying, lacksBookmarks), old: []bug{}}).search(t, Exhaustive{Steps: 2}, 0)
 	require.Equal(t, []string{"bookmarks"}, s.Lacks)
-	require.Contains(t, s.Warnings[0], "the baseline has the feature bookmarks")
+	require.Equal(t, verdict.Undecided, s.Verdict)
+	require.Contains(t, s.Reason, "the baseline has the feature bookmarks")
 }
 
 func TestScriptCountsUnderItsWorstHarm(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
@@ -32,7 +33,7 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		} else if !root.Local() {
 			e.calls.Restart = nil
 		} else if e.calls.OnlySkews && slices.Contains(o.Faults, fault.HoldCall) {
-			e.out.Warn("without FUSE or --store no call can be held, so the races depend on timing")
+			e.basis.Obstacle = fmt.Sprintf("the search raced its requests, but held no call: %v", powerfs.ErrUnavailable)
 		}
 	}
 	if profile.RefusesPurges || len(e.scripts.Scopes()) == 0 {
@@ -61,7 +62,7 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 	return e.inspectBaseline(ctx, profile)
 }
 
-// inspectBaseline learns the baseline's version, and lists the features that the build under test has lost.
+// inspectBaseline learns the baseline's version. A feature that the build under test has lost rules out a pass.
 func (e *exploring) inspectBaseline(ctx context.Context, own *adapter.Profile) error {
 	old := e.judge.Play(ctx, play.Conditions{Build: play.Baseline}, e.root.OneAppend())[0]
 	if old.History == nil {
@@ -71,7 +72,7 @@ func (e *exploring) inspectBaseline(ctx context.Context, own *adapter.Profile) e
 	for _, f := range old.Topic.Profile.Features {
 		if !own.Has(f) {
 			e.summary.Lacks = append(e.summary.Lacks, string(f))
-			e.out.Warn("the baseline has the feature %s, but this build does not, so no script tests it", f)
+			e.basis.Obstacle = fmt.Sprintf("the baseline has the feature %s, but this build does not, so no script tests it; --without accepts that", f)
 		}
 	}
 	return nil

@@ -178,7 +178,7 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 		c.broker.served.Store(o.F, true)
 	}
 	if answered.Unread() {
-		c.broker.Warn(`the adapter's response to poll has no records, so it cannot be checked; an empty poll is {"records":[]}`)
+		c.broker.Doubt(errors.New(`the adapter's response to poll has no records, so it cannot be checked; an empty poll is {"records":[]}`))
 	}
 	return answered.Answer, nil
 }

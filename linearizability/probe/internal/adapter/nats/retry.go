@@ -26,7 +26,7 @@ func (b *broker) checkWindow(ctx context.Context, id string) error {
 	first, retried := b.firstSent.LoadOrStore(id, time.Now())
 	deadline, _ := ctx.Deadline()
 	if window := time.Duration(b.duplicateWindow.Load()); retried && deadline.Sub(first.(time.Time)) > window {
-		b.Warn("a retry was not sent, because it might have missed the stream's duplicate_window of %s", window)
+		b.Doubt(fmt.Errorf("a retry was not sent, because it might have missed the stream's duplicate_window of %s", window))
 		return adapter.NoEffect(fmt.Errorf("%w: the duplicate window may have passed", adapter.ErrUnmodelled))
 	}
 	return nil

@@ -81,6 +81,8 @@ func (p *Probe) whyUndecided() string {
 	switch {
 	case exit >= 0:
 		return faults[exit].Detail
+	case p.doubt.Load() != nil:
+		return (*p.doubt.Load()).Error()
 	case p.Result.Purges == 0 && purges:
 		return "the broker acknowledged no purge; the notes in " + result.HistoryFile + " have its errors"
 	case len(missing) > 0 && p.Script != nil:

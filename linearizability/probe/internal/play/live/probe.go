@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -54,6 +55,8 @@ type Probe struct {
 	Errors map[int]string
 	// Unexplained is set if a script met an error that neither a fault nor a busy broker explains.
 	Unexplained bool
+	// doubt is the first argument of adapter.Config.Doubt.
+	doubt atomic.Pointer[error]
 	// background is shared by the probe and its siblings.
 	background *fault.Background
 	// alone is set unless the probe is one of a batch.

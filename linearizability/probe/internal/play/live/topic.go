@@ -59,6 +59,7 @@ func (t *Topic) Open(open func(adapter.Config) (adapter.Broker, error), nodes *D
 func (t *Topic) config(warn func(string, ...any)) adapter.Config {
 	p, c := t.probe, t.probe.AdapterConfig()
 	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.Path(result.LogsDir), cmp.Or(p.Log, io.Discard), warn
+	c.Doubt = func(err error) { p.doubt.CompareAndSwap(nil, &err) }
 	return c
 }
 
