@@ -140,6 +140,11 @@ func (o *Config) Needs(need fault.Need) bool {
 // HasDataDirectory reports whether --node-command names the data directory.
 func (o *Config) HasDataDirectory() bool { return strings.Contains(o.NodeCommand, "{data}") }
 
+// KnowsPorts reports whether the nodes that the probe starts listen at the addresses that it has chosen.
+func (o *Config) KnowsPorts() bool {
+	return o.NodeCommand == "" || clientAddress.MatchString(o.NodeCommand)
+}
+
 // HasRealDisk reports whether the user has chosen a real file system in place of the FUSE disk.
 func (o *Config) HasRealDisk() bool { return o.Disk != "" && o.Disk != powerfs.FUSE }
 

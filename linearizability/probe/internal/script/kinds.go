@@ -15,8 +15,12 @@ import (
 
 // changes reports whether the step can change the broker's state.
 func (s *Step) changes() bool {
-	return s.IsFault() || s.inOutage() || s.Verb == Close || s.Verb == Case || s.IsRequest() && !s.isRead()
+	return s.IsFault() || s.inOutage() || s.Verb == Close || s.Verb == Case || s.Verb == NoWriteBack || s.IsRequest() && !s.isRead()
 }
+
+// SyncsCreation reports whether the disks are written back once the topic exists. Scripts do so by default, because a broker
+// that does not fsync a new topic would otherwise fail them all for that one reason. A workload, whose s is nil, does not.
+func (s *Script) SyncsCreation() bool { return s != nil && s.Find(NoWriteBack) == nil }
 
 // Sequential reports whether every request has ended before the next step begins. That is so if no
 // steps race, and no fault holds requests back.

@@ -27,7 +27,7 @@ var (
 )
 
 // plainVerbs are the steps that are neither requests nor faults, and take no arguments.
-var plainVerbs = []string{Heal, Elect, Snapshot, KillCatchUp, CatchUp, Read, Close, WriteBack, Bystander}
+var plainVerbs = []string{Heal, Elect, Snapshot, KillCatchUp, CatchUp, Read, Close, WriteBack, Bystander, NoWriteBack}
 
 // allVerbs lists the words with which a step can begin.
 func allVerbs() []string {
@@ -84,6 +84,9 @@ func Parse(file, text string) (*Script, error) {
 	}
 	if f := fault.First(s.Faults(), func(f *fault.Fault) bool { return f.OneTopic || f.AtCall }); f != nil && len(topics) > 1 {
 		return nil, fmt.Errorf("%s: a script with the fault %s can have only one topic", excerpt.Escape(file), f.Verb)
+	}
+	if slices.ContainsFunc(topics, func(t *Script) bool { return t.Find(NoWriteBack) != nil }) && (len(topics) > 1 || s.Find(Bystander) != nil) {
+		return nil, fmt.Errorf("%s: a script with %s can have only one topic", excerpt.Escape(file), NoWriteBack)
 	}
 	return s, nil
 }

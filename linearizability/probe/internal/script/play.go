@@ -249,7 +249,7 @@ func (p *play) control(ctx context.Context, step int) error {
 	case Wait:
 		p.Nemesis.Idle(ctx, s.Delay)
 		return nil
-	case Bystander, CheckSpace:
+	case Bystander, NoWriteBack, CheckSpace:
 		return nil
 	case Case:
 		err := p.player.RunCase(ctx, s.Name)

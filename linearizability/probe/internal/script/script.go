@@ -47,8 +47,9 @@ const (
 	Snapshot    = fault.Snapshot
 	KillCatchUp = fault.KillCatchUp
 	// The runner performs these around the script, wherever they stand in it.
-	Bystander  = "bystander"   // a second topic gets messages before the first step, and is read after the last
-	CheckSpace = "check-space" // after the last step, a purge must free the space of large messages within Step.Delay
+	Bystander   = "bystander"     // a second topic gets messages before the first step, and is read after the last
+	NoWriteBack = "no-write-back" // the disks are written back before the topic's creation, and not after it
+	CheckSpace  = "check-space"   // after the last step, a purge must free the space of large messages within Step.Delay
 )
 
 // requestVerbs lists the values of Step.Verb that are requests.

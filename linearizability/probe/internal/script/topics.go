@@ -145,6 +145,8 @@ func (k *Shrinker) TrimTopics(ctx context.Context, s *Script) *Script {
 
 // CanShare reports whether the script can be one of a batch.
 func (s *Script) CanShare() bool {
-	alone := slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races || step.Verb == Bystander || step.Verb == CheckSpace })
+	alone := slices.ContainsFunc(s.Steps, func(step Step) bool {
+		return step.Races || step.Verb == Bystander || step.Verb == NoWriteBack || step.Verb == CheckSpace
+	})
 	return s.Others == nil && !alone && fault.First(s.Faults(), func(f *fault.Fault) bool { return f.OneTopic || f.AtCall }) == nil
 }

@@ -56,10 +56,28 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		measured.Steps = append(measured.Steps, script.Step{Verb: script.CheckSpace, Delay: root.MaxFreeDelay})
 		e.scripts.require("a purge that frees disk space", measured)
 	}
+	if slices.Contains(o.Faults, fault.Power) || slices.Contains(o.Faults, fault.PowerCall) {
+		e.requireDurableCreation()
+	}
 	if root.Baseline == "" {
 		return nil
 	}
 	return e.inspectBaseline(ctx, profile)
+}
+
+// requireDurableCreation adds the scripts in which a power loss can undo the topic's creation.
+func (e *exploring) requireDurableCreation() {
+	rules := []powerfs.Rule{powerfs.KeepJournaled, powerfs.KeepNone}
+	if e.root.HasRealDisk() {
+		rules = []powerfs.Rule{powerfs.Unnamed}
+	}
+	for _, rule := range rules {
+		power := script.Step{Verb: fault.Power.Verb, Role: fault.All}
+		power.Target.State.Rule = rule
+		s := e.root.OneAppend()
+		s.Steps = []script.Step{{Verb: script.NoWriteBack}, s.Steps[0], power}
+		e.scripts.require(fmt.Sprintf("%q after the topic's creation", power.String()), s)
+	}
 }
 
 // inspectBaseline learns the baseline's version. A feature that the build under test has lost rules out a pass.

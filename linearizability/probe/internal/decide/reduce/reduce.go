@@ -137,10 +137,14 @@ func Transcript(p *play.Recording, v check.Violation) (_ *script.Script, cited [
 		}
 	}
 	faults := slices.DeleteFunc(slices.Clone(p.Result.Faults), func(f fault.Event) bool { return f.From < ops[0].Call })
-	return &script.Script{
+	s := &script.Script{
 		Target: p.Target, Nodes: p.Nodes, Settings: maps.Clone(p.Settings), Without: p.Result.Without, Attempts: 1,
 		Steps: script.Transcribe(ops, faults, end),
-	}, cited
+	}
+	if !p.Script.SyncsCreation() && fault.Needing(s.Faults(), fault.Disk) != nil && len(s.Steps) < script.MaxSteps {
+		s.Steps = slices.Insert(s.Steps, 0, script.Step{Verb: script.NoWriteBack})
+	}
+	return s, cited
 }
 
 // FailureOf describes violations of a script that ran with the broker and the disk of probe p.

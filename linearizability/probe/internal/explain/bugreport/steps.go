@@ -123,6 +123,8 @@ func (l *stepList) addControl(s *script.Step) {
 		l.add(adapter.ReportStep{Text: fmt.Sprintf("Wait %s.", s.Delay), Action: adapter.Sleep, Pause: s.Delay})
 	case script.WriteBack:
 		l.add(adapter.ReportStep{Text: "Let the kernel write everything to the disk, as `sync` does."})
+	case script.NoWriteBack:
+		l.add(adapter.ReportStep{Text: "Begin directly after the topic's creation, before the kernel writes its files to the disk."})
 	case script.Bystander:
 		l.add(adapter.ReportStep{Text: "Before all other steps, create a second topic and append two messages to it. Read it after the last step."})
 	case script.CheckSpace:

@@ -57,6 +57,16 @@ func (c *Cluster) checkDown(interrupt <-chan struct{}, n *Node, p *Process) {
 	})
 }
 
+// AwaitListeners waits until all nodes accept connections, one has exited, or interrupt is closed.
+func (c *Cluster) AwaitListeners(interrupt <-chan struct{}) {
+	exited := func(n *Node) bool {
+		p := n.process.Load()
+		return p == nil || !p.Running()
+	}
+	starting := func(n *Node) bool { return n.addr != "" && !c.listens(n) }
+	poll(interrupt, func() bool { return slices.ContainsFunc(c.Nodes, exited) || !slices.ContainsFunc(c.Nodes, starting) })
+}
+
 // listens reports whether a node's port is open. A timeout counts as open, because repeated calls may fill the backlog.
 func (c *Cluster) listens(n *Node) bool {
 	conn, err := net.DialTimeout("tcp", n.addr, c.closeTimeout)

@@ -85,6 +85,17 @@ func (d *Deployment) Processes() *cluster.Cluster {
 	return d.Cluster
 }
 
+// saveSetup writes back what the nodes have written before they accept clients. That includes the work of the user's
+// command, such as a mkdir, which the broker need not fsync.
+func (d *Deployment) saveSetup(ctx context.Context, p *Probe) error {
+	ctx, cancel := context.WithTimeout(ctx, StartTimeout)
+	defer cancel()
+	if p.KnowsPorts() {
+		d.AwaitListeners(ctx.Done()) // the topic's creation reports a node that has not started
+	}
+	return d.SyncDisks()
+}
+
 // recoveryTime is the time that the broker gets to recover from a fault. It grows with the time that the
 // broker took to start, so the first call must come when the broker has served its first topic.
 func (d *Deployment) recoveryTime(p *Probe) time.Duration {

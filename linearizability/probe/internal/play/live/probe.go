@@ -132,6 +132,11 @@ func (p *Probe) record(ctx context.Context) (err error) {
 	if p.Script != nil && p.Script.Others != nil {
 		return p.recordTopics(ctx, local)
 	}
+	if p.DiskKind() != "" && !p.Script.SyncsCreation() {
+		if err := local.saveSetup(ctx, p); err != nil {
+			return err
+		}
+	}
 	if err := p.Topic.Open(p.Adapter.Open, local, p.NoteOfAdapter); err != nil {
 		return err
 	}

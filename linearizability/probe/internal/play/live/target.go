@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 
 	"purgelab/internal/excerpt"
@@ -50,7 +49,7 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 		Nemesis: fault.Nemesis{
 			FaultCommand: p.FaultCommand, HealCommand: p.HealCommand, Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(),
 			Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault, Background: p.background,
-			PortsUnknown: p.NodeCommand != "" && !strings.Contains(p.NodeCommand, "{port}") && !strings.Contains(p.NodeCommand, "{addr"),
+			PortsUnknown: !p.KnowsPorts(),
 		},
 		Patience: runner.Patience{Start: startLimit, Recovery: recovery, Refusals: runner.Limit{Duration: p.SettleTimeout, Origin: "--settle-timeout"}},
 		Waiting:  p.Remind,

@@ -70,15 +70,15 @@ func (s *Session) attach(clients *traffic.Traffic, recorder *traffic.Recorder) {
 	}
 }
 
-// Begin waits until the clients can read the new topic. It then syncs the nodes' disks, so that a power loss cannot
-// undo the topic's creation.
+// Begin waits until the clients can read the new topic. It then syncs the nodes' disks, if the script asks for
+// that; see script.Script.SyncsCreation.
 func (s *Session) Begin(ctx context.Context) (err error) {
 	if err := s.Await(ctx, s.Clients.Inspect); err != nil {
 		return fmt.Errorf("could not read the new topic: %w", err)
 	}
 	if s.patience = s.target.Recovery(); s.member != nil {
 		err = s.member.begin(ctx, s.job.Script)
-	} else {
+	} else if s.job.Script.SyncsCreation() {
 		err = s.Nemesis.WriteBack(ctx)
 	}
 	if err == nil {
