@@ -49,7 +49,7 @@ var probeFlagGroups = []flagGroup{
 	{"Random workload", []string{"seed", "clients", "duration", "rate", "without"}},
 	{"Faults", []string{"faults", "fault-interval", "disk", "fault-command", "heal-command"}},
 	{"Broker", []string{
-		"nodes", "set", "server-bin", "node-command", "cleanup-command", "store", "baseline", "design", "defect", "storage", "server-arg",
+		"nodes", "set", "server-bin", "node-command", "data-owner", "cleanup-command", "store", "baseline", "design", "defect", "storage", "server-arg",
 		"addr", "sasl", "tls", "tls-ca", "tls-cert", "tls-key",
 	}},
 	{"Verdict", []string{"allow", "timeout", "settle-interval", "settle-timeout", "max-purge-delay", "max-free-delay"}},

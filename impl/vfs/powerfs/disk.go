@@ -150,9 +150,7 @@ func Mount(dir string) (*Disk, error) { return mountDisk(dir, false) }
 
 func mountDisk(dir string, anyUser bool) (*Disk, error) {
 	d := &Disk{dir: dir, anyUser: anyUser, attributes: map[uint64]*attributes{}}
-	if d.reset(crashfs.New()); anyUser {
-		d.attributesOf(".").permissions = 0o777
-	}
+	d.reset(crashfs.New())
 	return d, d.mount()
 }
 

@@ -80,13 +80,13 @@ func Check(kind string) error {
 const loopControl = "/dev/loop-control"
 
 // MountKind mounts an empty disk of the given kind on dir. An Image keeps its file in the parent of dir.
-// If anyUser is set, which needs root, every user who can reach dir can use the disk.
+// Unless anyUser is set, which needs root, the kernel refuses other users all access to a Disk.
 func MountKind(kind, dir string, anyUser bool) (Volume, error) {
 	if err := Check(kind); err != nil {
 		return nil, err
 	}
 	if kind != FUSE {
-		return mountImage(kind, dir, anyUser)
+		return mountImage(kind, dir)
 	}
 	d, err := mountDisk(dir, anyUser)
 	if err != nil {

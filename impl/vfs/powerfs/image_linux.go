@@ -39,7 +39,7 @@ type Image struct {
 	dev           uint64 // the device number of the mounted files
 }
 
-func mountImage(kind, dir string, anyUser bool) (_ Volume, err error) {
+func mountImage(kind, dir string) (_ Volume, err error) {
 	m := &Image{fileSystem: fileSystems[kind], kind: kind, dir: dir}
 	defer func() {
 		if err != nil {
@@ -58,11 +58,6 @@ func mountImage(kind, dir string, anyUser bool) (_ Volume, err error) {
 	// A data directory begins empty, and Kafka refuses one with a foreign directory.
 	if err := os.RemoveAll(filepath.Join(dir, "lost+found")); err != nil {
 		return nil, err
-	}
-	if anyUser {
-		if err := os.Chmod(dir, 0o777); err != nil {
-			return nil, err
-		}
 	}
 	return m, m.Sync()
 }

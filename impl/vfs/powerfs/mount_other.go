@@ -17,7 +17,7 @@ func (h *Host) attach(*Disk)   {}
 func (h *Host) detach(*Disk)   {}
 func (h *Host) unmount() error { return nil }
 
-func mountImage(string, string, bool) (Volume, error) { return nil, errors.ErrUnsupported }
+func mountImage(string, string) (Volume, error) { return nil, errors.ErrUnsupported }
 
 // openFiles is empty, because only Linux has open files on a Disk.
 type openFiles struct{}

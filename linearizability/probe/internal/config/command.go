@@ -70,6 +70,7 @@ func (o *Config) addBroker(line *cmdline.Line) {
 	command("node-command", o.NodeCommand)
 	command("cleanup-command", o.CleanupCommand)
 	command("baseline", o.Baseline)
+	line.Optional("data-owner", o.DataOwner)
 	if o.Store != "" {
 		line.Flag("store", o.StoreServer().String())
 	}

@@ -31,7 +31,7 @@ func fullOptions() Config {
 		Command: []string{
 			"python3", "it's here.py", "--password=hunter3", "hunter4", "redis://u:hunter2@127.0.0.1",
 		},
-		NodeCommand: "server --port {port}", CleanupCommand: "drop {cluster}", Baseline: "old --port {port}", Disk: "xfs", Store: "postgres://127.0.0.1:5432",
+		NodeCommand: "server --port {port}", CleanupCommand: "drop {cluster}", Baseline: "old --port {port}", DataOwner: "postgres", Disk: "xfs", Store: "postgres://127.0.0.1:5432",
 	}}
 }
 

@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
 )
@@ -28,7 +29,9 @@ func Register(kinds ...adapter.Target) { targets = append(targets, kinds...) }
 // Config holds options that are valid and complete.
 type Config struct {
 	Options
-	Adapter adapter.Target
+	// DataOwnerIDs is nil unless DataOwner is set.
+	DataOwnerIDs *cluster.Owner
+	Adapter      adapter.Target
 	// Script is nil unless the probe is a replay. Repeated is set if the script has been replayed before.
 	Script   *script.Script
 	Repeated bool

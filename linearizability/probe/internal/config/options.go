@@ -77,6 +77,8 @@ type Options struct {
 	NodeCommand string
 	// CleanupCommand is a shell command that removes what a cluster of NodeCommand has left outside its data directories.
 	CleanupCommand string
+	// DataOwner names the user who owns the data directories, so that NodeCommand can change to that user. It needs root.
+	DataOwner string
 	// Store is the URL of the broker's Postgres or S3 server. Each node reaches it through a proxy at {store}, and the
 	// faults at calls hit its statements or requests instead of the disk.
 	Store string

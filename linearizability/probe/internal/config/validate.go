@@ -7,9 +7,11 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -41,7 +43,7 @@ func (o *Config) complete() error {
 	}
 	o.SettleTimeout = cmp.Or(o.SettleTimeout, defaultSettleTimeout)
 	o.SettleInterval = cmp.Or(o.SettleInterval, min(o.Duration/4, maxDefaultSettleInterval))
-	if err := cmp.Or(o.checkStore(), o.checkCalls(), o.checkNodeCommand(), o.checkDisk(), o.checkFreeDelay()); err != nil {
+	if err := cmp.Or(o.checkStore(), o.checkCalls(), o.checkNodeCommand(), o.findDataOwner(), o.checkDisk(), o.checkFreeDelay()); err != nil {
 		return err
 	}
 	switch {
@@ -124,6 +126,28 @@ func (o *Config) checkNodeCommand() error {
 		return o.lacks(fault.Proxy, "Linux's /proc with {advertise-addr}, to tell which node has dialed an address that all nodes share")
 	}
 	return nil
+}
+
+func (o *Config) findDataOwner() error {
+	switch {
+	case o.DataOwner == "":
+		return nil
+	case o.NodeCommand == "":
+		return errors.New("--data-owner needs a --node-command that changes to that user")
+	case os.Geteuid() != 0:
+		return errors.New("--data-owner needs root")
+	}
+	u, err := user.Lookup(o.DataOwner)
+	if _, notNumber := strconv.Atoi(o.DataOwner); err != nil && notNumber == nil {
+		u, err = user.LookupId(o.DataOwner)
+	}
+	if err != nil {
+		return fmt.Errorf("--data-owner: %w", err)
+	}
+	uid, errUID := strconv.Atoi(u.Uid)
+	gid, errGID := strconv.Atoi(u.Gid)
+	o.DataOwnerIDs = &cluster.Owner{UID: uid, GID: gid}
+	return errors.Join(errUID, errGID)
 }
 
 func (o *Config) checkServer() error {

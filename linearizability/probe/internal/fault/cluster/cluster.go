@@ -32,11 +32,14 @@ type Options struct {
 	Proxy bool
 	// Disk, if not empty, is the kind of disk that can lose power on which each data directory lies.
 	Disk string
-	// AnyUser lets nodes that root starts change to another user. Every local user can then write to the data directories.
-	AnyUser bool
+	// Owner, if not nil, is the only user besides root who can reach the nodes' directories. It needs root.
+	Owner *Owner
 	// Warn, if not nil, takes what is suspicious about a node but no failure.
 	Warn func(format string, args ...any)
 }
+
+// Owner is a user, with its primary group.
+type Owner struct{ UID, GID int }
 
 // Command is a program with its arguments, and additions to its environment.
 type Command struct{ Args, Env []string }
@@ -103,23 +106,31 @@ func New(o Options) (_ *Cluster, err error) {
 		if err := os.MkdirAll(n.DataDir, 0o700); err != nil {
 			return nil, err
 		}
-		if o.AnyUser {
-			if err := errors.Join(os.Chmod(c.dir, 0o711), os.Chmod(n.Dir, 0o755), os.Chmod(n.DataDir, 0o777)); err != nil {
-				return nil, err
-			}
-		}
 		n.BootIDFile = filepath.Join(n.Dir, "boot-id")
 		if err := n.boot(); err != nil {
 			return nil, err
 		}
 		if o.Disk != "" {
-			if n.disk, err = powerfs.MountKind(o.Disk, n.DataDir, o.AnyUser); err != nil {
+			if n.disk, err = powerfs.MountKind(o.Disk, n.DataDir, o.Owner != nil); err != nil {
 				return nil, err
 			}
 		}
 		c.Nodes = append(c.Nodes, n)
+		if o.Owner != nil {
+			if err := c.handOver(n, *o.Owner); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return c, nil
+}
+
+// handOver gives a node's directories to a user. The FUSE disk enforces no permissions, so the mode of n.Dir keeps the others out.
+func (c *Cluster) handOver(n *Node, to Owner) error {
+	return errors.Join(
+		os.Chmod(c.dir, 0o711), os.Chown(n.Dir, to.UID, to.GID),
+		os.Chmod(n.DataDir, 0o700), os.Chown(n.DataDir, to.UID, to.GID), c.SyncDisks(),
+	)
 }
 
 // Dir returns the temporary directory that contains the nodes' directories.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -38,7 +37,7 @@ type Deployment struct {
 // Deploy starts the nodes that p needs, with their logs in a directory. The caller must Close them.
 func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	nodes, err := cluster.New(cluster.Options{
-		Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.NodeCommand != "" && os.Geteuid() == 0,
+		Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), Owner: p.DataOwnerIDs,
 		Warn: cmp.Or(p.Owner, p.Output).WarnNow,
 	})
 	if err != nil {
