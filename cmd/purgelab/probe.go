@@ -165,6 +165,9 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		f.ShrinkTimeout = probe.DefaultShrinkTimeout
 	}
 
+	if !jsonWanted(cmd) {
+		cmd.SetOut(terminal{cmd.OutOrStdout(), &f.Options})
+	}
 	// Unlike other commands, probe survives a second interrupt, because it must stop its child processes.
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -197,6 +200,17 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	err = errors.Join(err, printProbe(&text, r))
 	f.junit.record(junit.Case{Name: f.Target, Verdict: r.Verdict, Reason: r.Reason, Output: text.String(), Time: time.Since(begin)})
 	return errors.Join(err, exitWith(r.Verdict.ExitCode()))
+}
+
+// terminal prints replay commands with the user's own commands, which files lack. Each write must hold whole lines.
+type terminal struct {
+	out     io.Writer
+	options *probe.Options
+}
+
+func (t terminal) Write(text []byte) (int, error) {
+	_, err := io.WriteString(t.out, t.options.Reveal(string(text)))
+	return len(text), err
 }
 
 // probeProgress prints the phases of a probe, with a bar during the workload.

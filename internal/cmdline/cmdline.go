@@ -72,6 +72,15 @@ func (l *Line) WithheldProgram(variable string) *Line {
 	return l
 }
 
+// Fill puts values in the place of withheld ones, in the command lines of a text. Its keys are the variables' names.
+func Fill(text string, values map[string]string) string {
+	var pairs []string
+	for variable, value := range values {
+		pairs = append(pairs, reference(variable), shellescape.Quote(value))
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
+}
+
 // String returns the command line.
 func (l *Line) String() string {
 	before, after := l.args, l.program

@@ -168,7 +168,7 @@ func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {
 // Go's omitempty does this to an adapter, which would then hide every loss.
 func TestEmptyPollWithoutRecordsRulesOutAPass(t *testing.T) {
 	suite.Integration(t)
-	o := exampleAdapter(t, `return {"records":`, `return {} if not rows else {"records":`)
+	o := exampleAdapter(t, `return {"records":`, `return {} if at == end else {"records":`)
 	o.Replay = workload(t, "append m1\ndelete-records at=-1\n")
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Undecided, r.Verdict)

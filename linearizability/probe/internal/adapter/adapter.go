@@ -123,6 +123,8 @@ type Config struct {
 	// Warn tells the user at once about something that does not stop the probe. It is safe
 	// for concurrent use, and drops repetitions.
 	Warn func(format string, args ...any)
+	// Redact must be applied to each quotation of a program's output, before that is shortened.
+	Redact *strings.Replacer
 	// Doubt takes the reason why the history cannot show what it should. The probe can then fail, but not pass. It is safe
 	// for concurrent use.
 	Doubt func(error)

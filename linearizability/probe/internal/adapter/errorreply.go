@@ -3,6 +3,7 @@ package adapter
 import (
 	"errors"
 	"net/http"
+	"strings"
 )
 
 var (
@@ -28,6 +29,22 @@ func Limit(err error) error { return marked{err, ErrLimit} }
 // IsReply reports whether err is the broker's own error, and not the result of a limit. The checker
 // accuses a broker that keeps giving such errors.
 func IsReply(err error) bool { return errors.Is(err, ErrReply) && !errors.Is(err, ErrLimit) }
+
+// RedactReply applies r, unless it is nil, to the text of an error with which the broker has answered.
+func RedactReply(err error, r *strings.Replacer) error {
+	if r == nil || !errors.Is(err, ErrReply) && !errors.Is(err, ErrLimit) {
+		return err
+	}
+	return reworded{err, r.Replace(err.Error())}
+}
+
+type reworded struct {
+	error
+	text string
+}
+
+func (e reworded) Error() string { return e.text }
+func (e reworded) Unwrap() error { return e.error }
 
 // Is matches ErrReply for the statuses that blame the request or a bug of the server, and ErrLimit for
 // those of a limit.

@@ -38,14 +38,16 @@ func fullOptions() Config {
 // A test of cmd/purgelab passes the expected command to the real flag parser.
 func TestReplayCommand(t *testing.T) {
 	o := fullOptions()
-	command := o.ReplayCommand(commandScript, "-my script.txt")
+	shared := o.ReplayCommand(commandScript, "-my script.txt")
+	require.NotRegexp(t, "hunter|python|here|port|drop|replicated", shared)
+	command := o.Reveal(shared)
 	require.NotContains(t, command, "hunter")
 	want, err := os.ReadFile("testdata/replay-command.txt")
 	require.NoError(t, err)
 	require.Equal(t, string(want), command+"\n")
 
 	o.NodeCommand = "server --password hunter3"
-	require.NotContains(t, o.ReplayCommand(commandScript, "f"), "hunter")
+	require.NotContains(t, o.Reveal(o.ReplayCommand(commandScript, "f")), "hunter")
 	require.NotContains(t, o.ReplayCommand(&script.Script{}, "f"), "--fault-command")
 
 	o.Options = Defaults("nats")

@@ -98,7 +98,7 @@ func (x *Scripts) place(f *failed) error {
 		return err
 	}
 	err = f.dir.WriteScript(triage.Comments(s.Failure, &result.Reproduction{}) + s.Run.Script.String())
-	x.reducer.Say("script %d failed: %s\n  replay: %s", f.number, s.Violation.Reason, command)
+	x.reducer.Say("script %d failed: %s\n  replay: %s", f.number, s.Violation.Reason, f.dir.Reveal(command))
 	return err
 }
 

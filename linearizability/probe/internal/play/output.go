@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/secrets"
 )
 
 // PanicLog is the file in the directory of logs that holds the stack of each internal error.
@@ -40,7 +40,7 @@ type Output struct {
 	Owner *Output
 
 	log                    io.Writer
-	secrets                *strings.Replacer
+	secrets                secrets.Filter
 	dir                    string // the output directory
 	warnings, adapterNotes []string
 	mu                     sync.Mutex
@@ -51,21 +51,22 @@ type Output struct {
 
 // NewOutput returns the output for some options.
 func NewOutput(o *config.Options) *Output {
-	var secrets []string
-	for _, s := range []string{o.Login.Password, o.Login.Token} {
-		if s != "" {
-			secrets = append(secrets, s, "[secret]")
-		}
-	}
 	log := o.Log
 	if log == nil {
 		log = io.Discard
 	}
-	return &Output{log: log, secrets: strings.NewReplacer(secrets...), dir: o.Out}
+	return &Output{log: log, secrets: config.SecretsOf(o), dir: o.Out}
 }
 
 // Redact returns the text of an error without the user's secrets.
-func (o *Output) Redact(err error) string { return o.secrets.Replace(err.Error()) }
+func (o *Output) Redact(err error) string { return o.secrets.Own.Replace(err.Error()) }
+
+// RedactLogs removes the user's secrets from the logs in a directory, once their programs have ended.
+func (o *Output) RedactLogs(dir string) {
+	if err := o.secrets.Logs(dir); err != nil {
+		o.WarnOfLeftover("could not remove the arguments of your commands from the logs in %s: %v", dir, err)
+	}
+}
 
 // Warnings returns the warnings so far.
 func (o *Output) Warnings() []string {
@@ -98,7 +99,7 @@ func (o *Output) Remind(waited time.Duration, limit runner.Limit, lastError erro
 // Warn adds a warning to the probe's result and returns its text. It returns "" if the result
 // already has that warning.
 func (o *Output) Warn(format string, args ...any) string {
-	text := o.secrets.Replace(fmt.Sprintf(format, args...))
+	text := o.secrets.Own.Replace(fmt.Sprintf(format, args...))
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if slices.Contains(o.warnings, text) {
@@ -146,7 +147,7 @@ func (o *Output) logPanic(e *adapter.InternalError) {
 	_ = os.MkdirAll(filepath.Dir(name), 0o755) // OpenFile reports the error
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err == nil {
-		_, err = o.secrets.WriteString(f, e.Error()+"\n"+string(e.Stack))
+		_, err = o.secrets.Own.WriteString(f, e.Error()+"\n"+string(e.Stack))
 		err = errors.Join(err, f.Close())
 	}
 	// A sweep passes these warnings on.
@@ -169,7 +170,7 @@ func UnlessInternal(err error) error {
 func (o *Output) NoteOfAdapter(format string, args ...any) {
 	const maxNotes = 5
 	o.WarnNow(format, args...)
-	text := o.secrets.Replace(fmt.Sprintf(format, args...))
+	text := o.secrets.Own.Replace(fmt.Sprintf(format, args...))
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.adapterNotes) < maxNotes && !slices.Contains(o.adapterNotes, text) {
@@ -184,8 +185,8 @@ func (o *Output) NotesOfAdapter() []string {
 	return slices.Clone(o.adapterNotes)
 }
 
-// Secrets returns the replacer that removes the user's secrets from a text.
-func (o *Output) Secrets() *strings.Replacer { return o.secrets }
+// Secrets returns the filter for the user's secrets.
+func (o *Output) Secrets() secrets.Filter { return o.secrets }
 
 // Quietly calls f while no line is being printed.
 func (o *Output) Quietly(f func()) {

@@ -157,6 +157,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		}
 		return err
 	})
+	err = adapter.RedactReply(err, c.options.Redact)
 	c.noteResult(err)
 	c.noteLatency(time.Since(begin), err)
 	o.Answer = answer

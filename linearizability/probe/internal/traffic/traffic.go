@@ -9,6 +9,7 @@ package traffic
 import (
 	"context"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,8 @@ type Options struct {
 	Neighbours Neighbours
 	// Stuck, if not nil, lets a script record a wrong counter early, rather than keep those scripts waiting.
 	Stuck *StuckCounters
+	// Redact, if not nil, removes secrets from the broker's errors.
+	Redact *strings.Replacer
 	// Replied, if not nil, takes the latency of each request in a fault-free period.
 	Replied func(time.Duration)
 }

@@ -99,7 +99,9 @@ func (b *broker) listens(ctx context.Context) bool {
 }
 
 // lastLogLine quotes the end of the programs' standard error, which usually names the cause.
-func (b *broker) lastLogLine() string { return cluster.QuoteLastLine(filepath.Join(b.Logs, logFile)) }
+func (b *broker) lastLogLine() string {
+	return cluster.QuoteLastLine(filepath.Join(b.Logs, logFile), b.Redact)
+}
 
 // firstRequestHints names the mistakes that end an adapter before its first response, or returns "" for a later request.
 func (b *broker) firstRequestHints(kind string) string {

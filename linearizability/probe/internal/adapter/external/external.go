@@ -125,7 +125,7 @@ func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 		Value json.RawMessage
 	}
 	if err := json.Unmarshal(line, &response); err != nil || !slices.Contains([]string{"ok", "fail", "info"}, response.Type) {
-		return nil, invalid(f, fmt.Errorf(`%q is not a JSON object with the type "ok", "fail" or "info"`, excerpt.Value(string(line))))
+		return nil, invalid(f, fmt.Errorf(`%q is not a JSON object with the type "ok", "fail" or "info"`, b.quote(line)))
 	}
 	b.checkEnvelope(f, line)
 	if response.Type == "ok" {
@@ -136,7 +136,7 @@ func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 		ErrorReply  string `json:"error_reply"`
 	}
 	_ = json.Unmarshal(response.Value, &failure) // the note is optional
-	err := errors.New(cmp.Or(failure.Limit, failure.ErrorReply, failure.Note, "the adapter gave no reason"))
+	err := errors.New(cmp.Or(b.redact(cmp.Or(failure.Limit, failure.ErrorReply, failure.Note)), "the adapter gave no reason"))
 	if failure.Limit != "" {
 		err = adapter.Limit(err)
 	}
@@ -150,6 +150,16 @@ func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 	}
 	return nil, err
 }
+
+// redact removes the user's secrets from a text that the adapter has written.
+func (b *broker) redact(text string) string {
+	if b.Redact == nil {
+		return text
+	}
+	return b.Redact.Replace(text)
+}
+
+func (b *broker) quote(line []byte) string { return excerpt.Value(b.redact(string(line))) }
 
 // checkEnvelope warns of unknown top-level fields in a response.
 func (b *broker) checkEnvelope(f string, line []byte) {

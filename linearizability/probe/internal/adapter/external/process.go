@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 )
@@ -102,7 +101,7 @@ func (p *process) call(ctx context.Context, b *broker, f, kind string, value []b
 	}
 	// A further line would be taken for the response to this request, and shift all later ones.
 	if p.responded && len(p.lines) > 0 {
-		return nil, invalid(f, fmt.Errorf("the line %q came before the request; write exactly one line for each request", excerpt.Value(string(<-p.lines))))
+		return nil, invalid(f, fmt.Errorf("the line %q came before the request; write exactly one line for each request", b.quote(<-p.lines)))
 	}
 	if _, err := fmt.Fprintf(p.stdin, "{%s\"f\":%q,\"value\":%s}\n", topic, f, value); err != nil && ctx.Err() == nil {
 		return nil, b.exited(ctx, kind)

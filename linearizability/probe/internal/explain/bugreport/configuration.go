@@ -21,9 +21,6 @@ func (p probe) describeConfiguration(consumers []string) string {
 		fmt.Fprintf(&b, "- Platform: %s/%s, on loopback\n", runtime.GOOS, runtime.GOARCH)
 		b.WriteString(p.describeDisk())
 	}
-	if p.NodeCommand != "" && !p.HoldsLogin(p.NodeCommand) {
-		fmt.Fprintf(&b, "- Command of a node: %s\n", code(p.NodeCommand))
-	}
 	if size := p.Settings[adapter.PayloadBytes.Name]; size != "" {
 		fmt.Fprintf(&b, "- Each message is padded with random text to %s bytes.\n", size)
 	}

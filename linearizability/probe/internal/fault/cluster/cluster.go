@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -34,6 +35,8 @@ type Options struct {
 	Disk string
 	// Owner, if not nil, is the only user besides root who can reach the nodes' directories. It needs root.
 	Owner *Owner
+	// Redact, if not nil, removes secrets from the quotations of a log.
+	Redact *strings.Replacer
 	// Warn, if not nil, takes what is suspicious about a node but no failure.
 	Warn func(format string, args ...any)
 }
@@ -74,6 +77,7 @@ type Cluster struct {
 	ports     []net.PacketConn
 	helpers   []*Process
 	cleanups  []func() error
+	redact    *strings.Replacer
 	warn      func(format string, args ...any)
 
 	stopTimeout, closeTimeout time.Duration
@@ -84,7 +88,7 @@ type Cluster struct {
 
 // New creates the directories of the nodes. The caller must Close the cluster.
 func New(o Options) (_ *Cluster, err error) {
-	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn}
+	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn, redact: o.Redact}
 	if c.logs, err = filepath.Abs(o.Logs); err != nil {
 		return nil, err
 	}
@@ -233,7 +237,9 @@ func (c *Cluster) Exited() []error { return c.exited(func(string) string { retur
 
 // FailedToStart is Exited for nodes that have served no request. It quotes the last line of their logs, which then
 // usually names the cause. After a later crash, that line is the end of a stack trace.
-func (c *Cluster) FailedToStart() []error { return c.exited(QuoteLastLine) }
+func (c *Cluster) FailedToStart() []error {
+	return c.exited(func(log string) string { return QuoteLastLine(log, c.redact) })
+}
 
 func (c *Cluster) exited(quote func(log string) string) (errs []error) {
 	for _, n := range c.Nodes {

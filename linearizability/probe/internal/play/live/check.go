@@ -42,7 +42,7 @@ func (p *Probe) decide(ctx context.Context) error {
 	}
 	if o.Verdict == verdict.Fail {
 		for i := range r.Violations {
-			r.Violations[i].Reason = p.Secrets().Replace(r.Violations[i].Reason)
+			r.Violations[i].Reason = p.Secrets().Own.Replace(r.Violations[i].Reason)
 		}
 		if r.Reason = r.Violations[0].Reason; o.Err != nil {
 			p.Warn("%v", o.Err)

@@ -72,6 +72,7 @@ func (d *Deployment) CopyLogs(p *Probe) {
 	if err := os.CopyFS(p.Path(result.LogsDir), os.DirFS(d.logs)); err != nil {
 		p.Warn("could not keep the logs: %v", err)
 	}
+	p.RedactLogs(p.Path(result.LogsDir))
 }
 
 // removeTemporary removes a directory of a replay, or warns that it remains.

@@ -99,7 +99,9 @@ func (p *Probe) Check(ctx context.Context) error {
 		return play.Usage(err)
 	}
 	p.alone = true
-	if p.Incomplete = p.Guard(func() error { return p.record(ctx) }); errors.Is(p.Incomplete, play.ErrUsage) {
+	p.Incomplete = p.Guard(func() error { return p.record(ctx) })
+	p.RedactLogs(p.Path(result.LogsDir))
+	if errors.Is(p.Incomplete, play.ErrUsage) {
 		return play.Usage(errors.New(p.Redact(p.Incomplete)))
 	}
 	p.Decide(ctx)

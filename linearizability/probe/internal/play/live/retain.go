@@ -19,6 +19,9 @@ func (p *Probe) ReadLogs(nodes *Deployment) play.Logs {
 	if nodes != nil {
 		maps.Copy(logs, readLogs(nodes.logs))
 	}
+	for name, text := range logs {
+		logs[name] = p.Secrets().Log(name, text)
+	}
 	return logs
 }
 

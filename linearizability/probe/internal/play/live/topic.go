@@ -59,6 +59,7 @@ func (t *Topic) Open(open func(adapter.Config) (adapter.Broker, error), nodes *D
 func (t *Topic) config(warn func(string, ...any)) adapter.Config {
 	p, c := t.probe, t.probe.AdapterConfig()
 	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.Path(result.LogsDir), cmp.Or(p.Log, io.Discard), warn
+	c.Redact = p.Secrets().Foreign
 	c.Doubt = func(err error) { p.doubt.CompareAndSwap(nil, &err) }
 	return c
 }
@@ -81,10 +82,10 @@ func (t *Topic) Create(ctx context.Context, nodes *cluster.Cluster) (err error) 
 // describe returns the topic for the runner.
 func (t *Topic) describe() runner.Topic {
 	p := t.probe
-	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.Secrets(), Options: traffic.Options{
+	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.Secrets().Own, Options: traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Replicas: p.Nodes, Varied: p.Vary,
 		PayloadBytes: p.PayloadBytes(), SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
-		Contract: &t.Contract, MaxTimeout: p.MaxTimeout, Replied: p.Replied,
+		Contract: &t.Contract, MaxTimeout: p.MaxTimeout, Replied: p.Replied, Redact: p.Secrets().Foreign,
 	}}
 }
 
@@ -99,6 +100,7 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 		if cancel(); err == nil {
 			return profile, nil
 		}
+		err = adapter.RedactReply(err, p.Secrets().Foreign)
 		if nodes != nil {
 			if err := cmp.Or(nodes.LackingCall(), errors.Join(nodes.FailedToStart()...)); err != nil {
 				return profile, err
