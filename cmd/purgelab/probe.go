@@ -101,7 +101,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or a directory of jars")
 	fs.StringVar(&f.Baseline, "baseline", "", "an older `build` or node command, whose failures do not count")
 	fs.StringVar(&f.NodeCommand, "node-command", "", "shell command that runs one node, with {data}, {port} and so on")
-	fs.StringVar(&f.DataOwner, "data-owner", "", "as root: the `user` to whom --node-command changes, and who then owns {data}")
+	fs.StringVar(&f.DataOwner, "data-owner", "", "as root: the `user` to whom --node-command changes, for {data}")
 	fs.StringVar(&f.Store, "store", "", "URL of the broker's Postgres or S3 server, whose calls get the faults through a proxy at {store}")
 	fs.StringVar(&f.CleanupCommand, "cleanup-command", "", "shell command that removes what one {cluster} of --node-command has left in an external store")
 	fs.StringVar(&f.Server.Design, "design", "", "purge design: ordered (default), advance or reset-record")

@@ -21,7 +21,7 @@ var (
 	withSyncfs    = []string{"os.fsync(descriptor)", `assert __import__("ctypes").CDLL(None).syncfs(descriptor) == 0`}
 )
 
-const smallBroker = "python3 log.py {port} {data}"
+const logCommand = "python3 log.py {port} {data}"
 
 // useSmallBroker changes to a new directory that has the guide's adapter, its edited broker, and a script.
 func useSmallBroker(t *testing.T, steps string, edits ...string) {
@@ -50,7 +50,7 @@ func probeExec(t *testing.T, want int, args ...string) string {
 
 func TestProbeHonoursSyncfs(t *testing.T) {
 	useSmallBroker(t, "no-write-back\nappend m1 m2\ndelete-records at=m2\npower all keep=none\n", append(withSyncfs, withoutItsBug...)...)
-	probeExec(t, exitPass, "--replay", "steps.txt", "--node-command", smallBroker, "--", "python3", "adapter.py")
+	probeExec(t, exitPass, "--replay", "steps.txt", "--node-command", logCommand, "--", "python3", "adapter.py")
 }
 
 func TestSearchRequiresADurableCreation(t *testing.T) {
@@ -64,8 +64,9 @@ func TestSearchRequiresADurableCreation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			useSmallBroker(t, "", append(c.edits, withoutItsBug...)...)
-			const unsyncedSetup = "mkdir -p {data}/topics && " + smallBroker + "/topics"
-			out := probeExec(t, c.want, "--exhaustive", "--steps", "1", "--faults", "power", "--node-command", unsyncedSetup, "--", "python3", "adapter.py")
+			const unsyncedSetup = "mkdir -p {data}/topics && " + logCommand + "/topics"
+			out := probeExec(t, c.want, "--exhaustive", "--steps", "1", "--faults", "power", "--settle-timeout", "2s", "--shrink-timeout", "1s",
+				"--node-command", unsyncedSetup, "--", "python3", "adapter.py")
 			require.Equal(t, c.want == exitViolated, strings.Contains(out, "no-write-back"), out)
 		})
 	}
@@ -85,7 +86,7 @@ func TestNoFileHasAnArgumentOfACommand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			useSmallBroker(t, "append m1\npower-call all fsync */start\ndelete-records at=-1\n", c.edits...)
-			const node = "KEY=swordfish " + smallBroker + " --requirepass swordfish"
+			const node = "KEY=swordfish " + logCommand + " --requirepass swordfish"
 			const adapter = `echo "$0" >&2; exec python3 adapter.py`
 			out := probeExec(t, c.want, append(c.flags, "--junit", "out/junit.xml", "--node-command", node, "--", "sh", "-c", adapter, "db?key=swordfish")...)
 			if name == "crash" {
@@ -113,8 +114,8 @@ func TestOnlyItsOwnerReachesTheDataDirectory(t *testing.T) {
 	}
 	const nobody, stranger = "setpriv --reuid 65534 --regid 65534 --clear-groups ", "setpriv --reuid 65533 --regid 65534 --clear-groups "
 	const private = "! " + stranger + "ls {data} && ! " + stranger + "touch {data}/x && "
-	probeExec(t, exitPass, "--replay", "steps.txt", "--node-command", private+"! "+nobody+"ls {data} && "+smallBroker, "--", "python3", "adapter.py")
+	probeExec(t, exitPass, "--replay", "steps.txt", "--node-command", private+"! "+nobody+"ls {data} && "+logCommand, "--", "python3", "adapter.py")
 	const owns = nobody + "test -O {data} && " + nobody + "touch {data}/x && "
-	probeExec(t, exitPass, "--replay", "steps.txt", "--data-owner", "65534", "--node-command", private+owns+smallBroker, "--", "python3", "adapter.py")
-	probeExec(t, exitUsage, "--replay", "steps.txt", "--data-owner", "no such user", "--node-command", smallBroker, "--", "python3", "adapter.py")
+	probeExec(t, exitPass, "--replay", "steps.txt", "--data-owner", "65534", "--node-command", private+owns+logCommand, "--", "python3", "adapter.py")
+	probeExec(t, exitUsage, "--replay", "steps.txt", "--data-owner", "no such user", "--node-command", logCommand, "--", "python3", "adapter.py")
 }

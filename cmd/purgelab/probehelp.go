@@ -60,7 +60,7 @@ var probeFlagGroups = []flagGroup{
 var targetFlags = map[string][]string{
 	"design": {"purgelabd"}, "defect": {"purgelabd"}, "storage": {"purgelabd"}, "server-arg": {"purgelabd"},
 	"sasl": {"kafka"}, "max-purge-delay": {"iggy", "exec"},
-	"store": {"kafka", "purgelabd", "exec"}, "cleanup-command": {"kafka", "purgelabd", "exec"},
+	"store": {"kafka", "purgelabd", "exec"}, "cleanup-command": {"kafka", "purgelabd", "exec"}, "data-owner": {"kafka", "purgelabd", "exec"},
 }
 
 // probeOverview returns the description of the probe command, for the help that names no target.

@@ -13,8 +13,8 @@ import (
 	"purgelab/internal/suite"
 )
 
-// shell runs a command in dir. sync(1) calls sync, or syncfs if it has the option -f.
-func shell(start func(*exec.Cmd) error, dir, command string) error {
+// runIn runs a command in dir. sync(1) calls sync, or syncfs if it has the option -f.
+func runIn(start func(*exec.Cmd) error, dir, command string) error {
 	cmd := exec.Command("sh", "-c", `cd "$0" && `+command, dir)
 	if err := start(cmd); err != nil {
 		return err
@@ -48,9 +48,9 @@ func TestSyncAndSyncfsSaveTheCallersDisk(t *testing.T) {
 	for command, want := range map[string]string{"true": "no file", "sync": "saved", "sync -f log": "saved", "setsid -w sync -f /": "saved"} {
 		t.Run(command, func(t *testing.T) {
 			d, other := mountOrSkip(t), mountOrSkip(t)
-			require.NoError(t, shell(other.Start, other.dir, "printf unsynced >file"))
+			require.NoError(t, runIn(other.Start, other.dir, "printf unsynced >file"))
 			for range 2 { // the second time after a power loss
-				require.NoError(t, shell(d.Start, d.dir, "mkdir -p log && printf saved >log/1 && "+command+" && printf ', but not this' >>log/1"))
+				require.NoError(t, runIn(d.Start, d.dir, "mkdir -p log && printf saved >log/1 && "+command+" && printf ', but not this' >>log/1"))
 				require.Equal(t, want, afterPowerLoss(t, d, "log/1"))
 			}
 			require.Equal(t, "no file", afterPowerLoss(t, other, "file"))
@@ -61,16 +61,16 @@ func TestSyncAndSyncfsSaveTheCallersDisk(t *testing.T) {
 func TestFaultsHitSyncfsButSyncCannotFail(t *testing.T) {
 	d := mountOrSkip(t)
 	failing := Trap{Selector: Selector{Kind: Fsync, Pattern: AllFiles, Nth: 1}, Failure: EIO}
-	require.NoError(t, shell(d.Start, d.dir, "printf old >file && sync"))
+	require.NoError(t, runIn(d.Start, d.dir, "printf old >file && sync"))
 
 	w := d.Watch(failing)
-	require.NoError(t, shell(d.Start, d.dir, "printf new 1<>file && ! sync -f . && sync -f ."))
+	require.NoError(t, runIn(d.Start, d.dir, "printf new 1<>file && ! sync -f . && sync -f ."))
 	w.Close()
 	require.Equal(t, "old", afterPowerLoss(t, d, "file"), "the pages count as clean after the failure")
 
 	w = d.Watch(failing)
 	d.FailFsyncs(true)
-	require.NoError(t, shell(d.Start, d.dir, "printf new 1<>file && ! sync -f . && sync"))
+	require.NoError(t, runIn(d.Start, d.dir, "printf new 1<>file && ! sync -f . && sync"))
 	calls, _ := w.Close()
 	require.Equal(t, 1, d.FailFsyncs(false))
 	require.Empty(t, calls[len(calls)-1].Failures())
@@ -102,11 +102,11 @@ func TestSyncfsSelectsADiskOfAHost(t *testing.T) {
 	require.NoError(t, err)
 	defer h.Close()
 	first, second := h.Boot(nil), h.Boot(nil)
-	require.NoError(t, shell(h.Start, first.dir, "echo 1 >file"))
-	require.NoError(t, shell(h.Start, second.dir, "echo 2 >file && sync -f file"))
+	require.NoError(t, runIn(h.Start, first.dir, "echo 1 >file"))
+	require.NoError(t, runIn(h.Start, second.dir, "echo 2 >file && sync -f file"))
 	require.NotEmpty(t, first.Snapshot().Unsynced())
 	require.Empty(t, second.Snapshot().Unsynced())
 
-	require.NoError(t, shell(h.Start, second.dir, "sync"))
+	require.NoError(t, runIn(h.Start, second.dir, "sync"))
 	require.Empty(t, first.Snapshot().Unsynced())
 }

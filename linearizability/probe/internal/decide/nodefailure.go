@@ -51,7 +51,9 @@ func (j *Judge) doubtNodeFailure(ctx context.Context, r *play.Recording, recurre
 		s, _ = reduce.Transcript(r, *v)
 	}
 	j.Say("%s; replaying that on new servers", v.Reason)
-	empty := s.Keep(func(i int) bool { return !s.Steps[i].IsRequest() && s.Steps[i].Verb != script.Case })
+	empty := s.Keep(func(i int) bool { // without a write-back, the topic's creation is a request under test
+		return !s.Steps[i].IsRequest() && s.Steps[i].Verb != script.Case && s.Steps[i].Verb != script.NoWriteBack
+	})
 	empty.Others, empty.Order = nil, ""
 	control := j.Play(ctx, alone, empty)[0]
 	works := control.Incomplete == nil && control.NodeFailure() == nil
