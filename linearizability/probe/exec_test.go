@@ -134,7 +134,9 @@ func TestFailedStartNamesItsLikelyCauses(t *testing.T) {
 	})
 	t.Run("the node exits", func(t *testing.T) {
 		o := testOptions(t, "nats")
-		o.NodeCommand = "echo cannot listen on {port}; exit 1"
+		server := filepath.Join(t.TempDir(), "server.sh")
+		require.NoError(t, os.WriteFile(server, []byte("echo cannot listen on $1; exit 1"), 0o644))
+		o.NodeCommand = "sh " + server + " {port}"
 		require.Contains(t, mustRun(t, o).Reason, "see logs/node-1.log, which ends with: cannot listen on ")
 	})
 }

@@ -89,8 +89,11 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 		// cluster confirms it after the commit (processReplicatedAckLocked).
 		p.Allow = append(p.Allow, "redelivery")
 	}
-	// A cluster that has not elected its metadata leader does not answer.
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	limit := 3 * time.Second // a cluster that has not elected its metadata leader does not answer
+	if b.Races && b.Replicas == 1 {
+		limit += 3 * b.Timeout // a call of a re-creation may be held while other requests run
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := b.with(ctx, func(c *client) error {
 		p.Version = "nats-server " + c.conn.ConnectedServerVersion()
