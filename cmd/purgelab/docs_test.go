@@ -40,7 +40,9 @@ func TestDocs(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	require.NoError(t, err)
 	files = slices.DeleteFunc(files, func(name string) bool { return filepath.Base(name) == tutorialPage }) // see TestTutorial
-	files = append(files, filepath.Join(root, "docs", "bugs", "README.md"))
+	nested, err := filepath.Glob(filepath.Join(root, "docs", "*", "*.md"))
+	require.NoError(t, err)
+	files = append(files, nested...)
 	for _, name := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "ARCHITECTURE.md"), filepath.Join(root, "spec", "README.md")) {
 		t.Run(filepath.Base(name), func(t *testing.T) { testDoc(t, root, name) })
 	}

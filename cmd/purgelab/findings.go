@@ -11,7 +11,7 @@ import (
 	"purgelab/traces/tlc/models"
 )
 
-// A findingKind says what the counterexample of a model in docs/findings.md refutes.
+// A findingKind says what the counterexample of a model in docs/findings refutes.
 type findingKind string
 
 const (

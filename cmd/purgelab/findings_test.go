@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,9 +22,15 @@ import (
 var inlineCommand = regexp.MustCompile("`(spec check|scenario) ([a-z0-9 -]+)`")
 
 func readFindings(t *testing.T) string {
-	page, err := os.ReadFile("../../docs/findings.md")
+	pages, err := filepath.Glob("../../docs/findings/*.md")
 	require.NoError(t, err)
-	return string(page)
+	var all strings.Builder
+	for _, path := range pages {
+		page, err := os.ReadFile(path)
+		require.NoError(t, err)
+		all.Write(page)
+	}
+	return all.String()
 }
 
 // namedIn returns the names that the commands of a text pass to one subcommand.
@@ -173,7 +180,8 @@ func TestReadmeStatesTheFixesOfTheFindings(t *testing.T) {
 func TestCounterexamplesOfTheFindingsHaveAKind(t *testing.T) {
 	manifest, err := models.Load("../../spec")
 	require.NoError(t, err)
-	studies, _, found := strings.Cut(readFindings(t), "\n## Further rules\n")
+	// The last page begins with the questions that Iggy's authors ask.
+	studies, _, found := strings.Cut(readFindings(t), "\n## When is deleting and re-creating a topic a safe purge?\n")
 	require.True(t, found)
 	words := regexp.MustCompile(`[\w-]+`).FindAllString(studies, -1)
 	for _, m := range manifest {

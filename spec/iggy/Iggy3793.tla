@@ -6,7 +6,7 @@
 
    Each step is a step of Primary, or leaves its variables unchanged. A
    configuration selects `Proposed <- WithAnswered`, and may replace the operator
-   marked RULE. docs/findings.md has the results. *)
+   marked RULE. docs/findings/iggy-3793.md has the results. *)
 EXTENDS MCPrimary
 
 VARIABLES

@@ -15,7 +15,7 @@
    journal.
 
    A configuration may replace each operator marked BOUND, and each one marked RULE
-   by one of the fixes or mutants below. docs/findings.md has the results. *)
+   by one of the fixes or mutants below. docs/findings/iggy-4130.md has the results. *)
 EXTENDS Integers, Sequences
 
 CONSTANTS

@@ -10,7 +10,8 @@
 
    The leader changes only when it restarts, every replica's metadata is current, and
    the messages of consensus are left out. A configuration may replace each operator
-   marked RULE or BOUND. docs/findings.md has the results, and lists Iggy's refusals. *)
+   marked RULE or BOUND. docs/findings/iggy-4130.md has the results, and
+   lists Iggy's refusals. *)
 EXTENDS Integers, Sequences, FiniteSets
 
 CONSTANTS

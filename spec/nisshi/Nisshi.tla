@@ -4,7 +4,7 @@
    source of 0.7.0, less the check of Fetch that shipped with it. Each configuration
    in this directory replaces the operators in which its subject differs from the
    module DeleteRecords, and selects one of the specifications at the end.
-   docs/findings.md has the results.
+   docs/findings/nisshi.md has the results.
 
    A batch is what an engine removes as a whole: one record on the SQL engines, and
    one object in the object store. An append, a Fetch and the re-creation of the topic

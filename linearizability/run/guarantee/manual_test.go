@@ -69,9 +69,9 @@ TLC and the simulator both checked 0 cells and disagree on 0; 0 are undecided.
 	require.ErrorContains(t, err, "markers")
 }
 
-// Each cell of the table in docs/findings.md must agree with the embedded matrix.
+// Each cell of the table in docs/findings/rules.md must agree with the embedded matrix.
 func TestFindingsTable(t *testing.T) {
-	_, table, ok := strings.Cut(readPage(t, "docs/findings.md"), "| Messages | Bookmarks | `ordered` | `advance` | `reset-record` | `reset-record`, one replica |\n")
+	_, table, ok := strings.Cut(readPage(t, "docs/findings/rules.md"), "| Messages | Bookmarks | `ordered` | `advance` | `reset-record` | `reset-record`, one replica |\n")
 	require.True(t, ok)
 	table, _, _ = strings.Cut(table, "\n\n")
 	rows := strings.Split(table, "\n")[1:]

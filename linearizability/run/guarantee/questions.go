@@ -3,7 +3,7 @@ package guarantee
 import "purgelab/linearizability/run/faults"
 
 // These are the purge designs, each with its settings, whose test results support the conclusions
-// in docs/findings.md.
+// in docs/findings/rules.md.
 var (
 	theOrdered        = Subject{"ordered", "", "tagged", persisted, persisted, 0}
 	theOrderedBare    = Subject{"ordered", "", "bare", persisted, persisted, 0}
@@ -35,7 +35,7 @@ var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "No
 // then skips new messages. The conclusions about offsets that lack a generation cite them.
 var progress = []string{"NoLateProgress", "NextContract"}
 
-// Answers lists the questions about purge design that docs/findings.md discusses, each with its
+// Answers lists the questions about purge design that docs/findings/rules.md discusses, each with its
 // answer. Every claim in an answer names the test results that support it. Rendering the guarantee
 // matrix fails if those results contradict the claim.
 var Answers = []Question{

@@ -169,12 +169,13 @@ func TestManualNamesModels(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)
 	name := regexp.MustCompile("`((?:in-place|keep|mutant|witness|limit)-[a-z-]+)`")
-	findings := readFile(t, filepath.Join(specDir, "..", "docs", "findings.md"))
-	for _, match := range name.FindAllStringSubmatch(findings+readFile(t, filepath.Join(specDir, "..", "docs", "verify.md")), -1) {
+	page := func(name string) string { return readFile(t, filepath.Join(specDir, "..", "docs", name)) }
+	findings := page("findings/iggy-3793.md")
+	for _, match := range name.FindAllStringSubmatch(findings+page("findings/iggy-4130.md")+page("findings/rules.md")+page("verify.md"), -1) {
 		_, err := Select(list, "full", match[1:])
 		require.NoError(t, err)
 	}
-	sections := regexp.MustCompile(`### Rules for .*\n((?:[^#\n].*\n|\n)+)`).FindAllStringSubmatch(findings, -1)
+	sections := regexp.MustCompile(`## Rules for .*\n((?:[^#\n].*\n|\n)+)`).FindAllStringSubmatch(findings, -1)
 	require.NotEmpty(t, sections)
 	for _, section := range sections {
 		rules := strings.Split(section[1], "\n* ")[1:]
