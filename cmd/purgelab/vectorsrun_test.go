@@ -13,7 +13,6 @@ import (
 
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/internal/suite"
-	"purgelab/traces/vectors/driver"
 )
 
 // stuckAdapter writes its process ID and its directory to the file "opened", and then replies no more.
