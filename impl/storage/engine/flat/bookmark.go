@@ -20,7 +20,7 @@ import (
 // A bookmark file is overwritten in place. It is smaller than a sector, so a power loss keeps all
 // of a write or none. A failed write can still be partial, so the file holds two identical
 // copies, and the first intact one counts. If that is the older one, journal replay restores the
-// change.
+// change. One copy is intact at all times, and a checkpoint makes both equal.
 //
 // Within each copy, the bookmark has up to three values (versions), oldest first: its value at the
 // durable checkpoint, at the checkpoint in progress, and now. Little endian:
@@ -62,6 +62,22 @@ type mark struct {
 	dirty bool
 	// stale is set if the file may lack a value of disk, for example after a failed write.
 	stale bool
+	// secondTorn is set if only the file's first copy is known to be intact.
+	secondTorn bool
+}
+
+// store writes both copies of the versions. It overwrites the first copy only while the second is intact.
+func (x *mark) store(o *Options, versions []version) error {
+	b := encodeMark(o, versions)
+	x.stale, x.dirty = true, true
+	if x.secondTorn {
+		if _, err := x.h.WriteAt("bookmark.write", b, markBytes); err != nil {
+			return err
+		}
+	}
+	n, err := x.h.WriteAt("bookmark.write", twice(b), 0)
+	x.stale, x.secondTorn = err != nil, err != nil && n >= markBytes
+	return err
 }
 
 // marks holds all bookmarks, sorted by key.
@@ -129,14 +145,13 @@ func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) erro
 			m.newNames[k.Kind] = true
 			x.h = h
 		}
-		if _, err := x.h.WriteAt("bookmark.write", twice(encodeMark(o, disk)), 0); err != nil {
-			x.stale, x.dirty = true, true
+		if err := x.store(o, disk); err != nil {
 			if !ok {
 				x.h.Close() // x is not in the list, so a retry creates the file again
 			}
 			return err
 		}
-		x.disk, x.dirty, x.stale = disk, true, false
+		x.disk = disk
 	}
 	x.now = v
 	if !ok {
@@ -181,10 +196,9 @@ func (m *marks) sync(o *Options) error {
 			continue
 		}
 		if x.stale {
-			if _, err := x.h.WriteAt("bookmark.write", twice(encodeMark(o, x.disk)), 0); err != nil {
+			if err := x.store(o, x.disk); err != nil {
 				return err
 			}
-			x.stale = false
 		}
 		if err := x.h.Sync("bookmark.sync"); err != nil {
 			m.failed = fmt.Errorf("%w: %w", errFailed, err)
@@ -256,7 +270,7 @@ func (m *marks) load(o *Options, f *engine.Facts, applied op.Number, want uint32
 				continue
 			}
 			x := &mark{key: op.Key{Kind: kind, ID: uint32(id)}, dirty: true}
-			if x.h, x.disk, err = readMark(o, x.key, f); err != nil {
+			if err := x.read(o, f); err != nil {
 				return err
 			}
 			if len(x.disk) == 0 {
@@ -300,39 +314,42 @@ func encodeMark(o *Options, list []version) []byte {
 	return b
 }
 
-// readMark opens the file of bookmark k, and returns it with the recent values of the bookmark that
-// it stores, oldest first. An empty list means that the bookmark does not exist.
-func readMark(o *Options, k op.Key, f *engine.Facts) (vfs.File, []version, error) {
-	name := o.bookmarkFile(k)
-	h, err := o.FS.Open(name)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", name, err)
+// read opens the bookmark's file, and sets x.disk to the values in it, oldest first. There are none if the bookmark
+// does not exist.
+func (x *mark) read(o *Options, f *engine.Facts) (err error) {
+	name := o.bookmarkFile(x.key)
+	if x.h, err = o.FS.Open(name); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
+	defer func() {
+		if err != nil {
+			x.h.Close()
+		}
+	}()
 	b := make([]byte, 2*markBytes+1)
-	n, err := h.ReadAt(b, 0)
+	n, err := x.h.ReadAt(b, 0)
 	if err != nil && err != io.EOF {
-		h.Close()
-		return nil, nil, fmt.Errorf("%s: %w", name, err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	if !slices.ContainsFunc(b[:n], func(c byte) bool { return c != 0 }) {
-		return h, nil, nil
+		return nil
 	}
-	list, err := decodeMark(o, name, b[:markBytes], f)
+	first, second := b[:markBytes], b[markBytes:2*markBytes]
+	x.stale = n < 2*markBytes || !bytes.Equal(first, second)
+	x.disk, err = decodeMark(o, name, first, f)
+	x.secondTorn = x.stale && err == nil
 	if errors.Is(err, corrupt.ErrCorrupt) {
-		if other, e := decodeMark(o, name, b[markBytes:2*markBytes], f); e == nil {
-			return h, other, nil
+		if other, e := decodeMark(o, name, second, f); e == nil {
+			x.disk = other
+			return nil
 		} else if n < 2*markBytes {
-			return h, nil, nil
+			return nil
 		}
 	}
 	if err == nil && n > 2*markBytes {
-		err = &corrupt.Error{File: name, What: "bookmark file size", Want: 2 * markBytes, Got: "more"}
+		return &corrupt.Error{File: name, What: "bookmark file size", Want: 2 * markBytes, Got: "more"}
 	}
-	if err != nil {
-		h.Close()
-		return nil, nil, err
-	}
-	return h, list, nil
+	return err
 }
 
 func twice(b []byte) []byte { return append(b, b...) }

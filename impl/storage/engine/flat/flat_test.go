@@ -161,6 +161,40 @@ func TestBrokenOffBookmark(t *testing.T) {
 	}
 }
 
+// A bookmark that a checkpoint covers survives a second torn write, whatever the first has left of the two copies.
+func TestBookmarkSurvivesTwoTornWrites(t *testing.T) {
+	store := func(k op.Key, o op.Offset) engine.Effect {
+		return engine.Effect{Kind: engine.Store, Key: k, Position: op.Position{Incarnation: 1, Offset: o}}
+	}
+	tear := func(d *crashfs.Disk, bytes int, n op.Number, effect engine.Effect) *Engine {
+		r, faults, o := faultfs.New(faultfs.ShortWrite), faultfs.NewSet(), options(d)
+		o.FS = faults.Wrap(o.FS)
+		e := mustOpen(t, o)
+		r.Arg = bytes
+		faults.Add(r)
+		require.Error(t, e.Apply(n, effect))
+		d.ProcessCrash()
+		return mustOpen(t, options(d))
+	}
+	for _, k := range []op.Key{{Kind: op.Group, ID: 2}, {Kind: op.Group, ID: 9}} {
+		for first := 2; first < 2*markBytes; first += 24 {
+			for second := 2; second < 2*markBytes; second += 24 {
+				for _, checkpoint := range []bool{true, false} {
+					d, _ := filled(t)
+					e := tear(d, first, 5, store(k, 7))
+					if checkpoint {
+						require.NoError(t, e.Apply(5, store(k, 7)))
+						finish(t, e.Checkpoint(nil))
+					}
+					want := e.Bookmarks()
+					d.ProcessCrash()
+					require.Equal(t, want, tear(d, second, 6, store(k, 8)).Bookmarks(), "%v torn after %d and %d bytes", k, first, second)
+				}
+			}
+		}
+	}
+}
+
 // Open fails if the file purge.gen, which records a completed purge, has a higher generation than
 // purge.reset, which a purge writes first.
 func TestCompletionAboveReset(t *testing.T) {
