@@ -193,6 +193,9 @@ func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Num
 func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	a := c.resets[p.id]
 	r := &a.replicas[e.Replica]
+	if e.Action == "ProcessCrash" || e.Action == "PowerLoss" {
+		r.held = nil // no client has a reply for them, and a crash may cut short the step that would release them
+	}
 	if r.over && e.Action != "Release" && e.Action != "Refuse" && e.Action != "Answer" && e.Action != "Serve" {
 		if len(r.held) > 0 {
 			c.report(p, e.Replica, "HeldCommits", "held-change-dropped",

@@ -144,6 +144,7 @@ func TestHeldDuringACleanup(t *testing.T) {
 		{"in another order", []func(resets){cleanup, see("Hold", "a"), see("Hold", "b"), done, see("Release", "b")}, []string{"HeldCommits"}},
 		{"of one key in another order", []func(resets){cleanup, at(1), at(2), done, func(r resets) { store(r, "Release", 2) }}, []string{"HeldCommits"}},
 		{"forgotten", []func(resets){cleanup, see("Hold", "a"), done, see("Journal", "")}, []string{"HeldCommits"}},
+		{"lost in a crash", []func(resets){cleanup, see("Hold", "a"), done, see("ProcessCrash", "")}, nil},
 		{"not held", []func(resets){cleanup, func(r resets) { r.stores(1, 2, 1, 0) }}, []string{"HeldCommits"}},
 	} {
 		r := newResets()
