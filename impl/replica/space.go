@@ -27,7 +27,9 @@ import (
 const (
 	// askTicks is the least time between two requests for a snapshot that the leader has not offered.
 	askTicks = 2 * fetchTicks
-	// A disk that is full for longTicks is not being freed by the removals that the replica knows of.
+	// After knownTicks, the replica has freed what it can of the removals that it has applied since its startup.
+	knownTicks = 3 * removalTicks
+	// A disk that is full for longTicks is not being freed by any removal that the replica has applied.
 	longTicks = 300
 	// shortageTicks is how long a snapshot that did not fit counts. The leader repeats its offer sooner.
 	shortageTicks = 2 * idleTicks
@@ -96,9 +98,7 @@ func (r *Replica) tickSpace() {
 	if s.shortage.ticks > 0 && s.shortage.err == nil {
 		r.askForSnapshot() // it may fit by now
 	}
-	if s.fullTicks >= longTicks {
-		r.findForgottenRemovals()
-	}
+	r.findForgottenRemovals()
 	for i := range s.followers {
 		f := &s.followers[i]
 		f.silent, f.paused = f.silent+1, max(0, f.paused-1)
@@ -106,16 +106,17 @@ func (r *Replica) tickSpace() {
 	s.followers = slices.DeleteFunc(s.followers, func(f follower) bool { return f.silent > r.cfg.ElectionTicks })
 }
 
-// findForgottenRemovals frees messages whose removal preceded a restart, after which a replica does not know
-// which ops held them. It then keeps them in its journal, and as leader it does not tell a full follower.
+// findForgottenRemovals frees, on a full disk, messages whose removal preceded a restart. A replica then does not know
+// which ops held them, so it keeps them in its journal, and as leader it does not tell a full follower.
 func (r *Replica) findForgottenRemovals() {
-	if r.space.fullTicks == longTicks {
-		r.log.Warn("the disk stays full", "replica", r.cfg.ID, "partition", r.cfg.Partition, "advice", fullDiskAdvice)
-	}
-	if r.eng.Facts().Start > 0 {
+	s := &r.space
+	if s.fullTicks >= knownTicks && r.eng.Facts().Start > 0 {
 		r.dropJournalUpTo(r.removal.unsampled)
 	}
-	if r.space.askedTerm != r.raft.term {
+	if s.fullTicks == longTicks {
+		r.log.Warn("the disk stays full", "replica", r.cfg.ID, "partition", r.cfg.Partition, "advice", fullDiskAdvice)
+	}
+	if s.fullTicks >= longTicks && s.askedTerm != r.raft.term {
 		r.askForSnapshot()
 	}
 }
