@@ -41,6 +41,15 @@ func (m *Membership) Has(id uint64) bool {
 // Joint reports whether the group is in joint consensus.
 func (m *Membership) Joint() bool { return len(m.Outgoing) > 0 }
 
+// HasQuorum reports whether the given members can decide without the others.
+func (m *Membership) HasQuorum(ids []uint64) bool {
+	majority := func(voters []uint64) bool {
+		absent := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return slices.Contains(ids, id) })
+		return 2*len(absent) < len(voters)
+	}
+	return majority(m.Voters) && (!m.Joint() || majority(m.Outgoing))
+}
+
 func (m *Membership) toRaft() *raftpb.ConfState {
 	return &raftpb.ConfState{Voters: m.Voters, Learners: m.Learners, VotersOutgoing: m.Outgoing, LearnersNext: m.Next, AutoLeave: proto.Bool(m.AutoLeave)}
 }

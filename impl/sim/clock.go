@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"math/rand/v2"
+)
 
 // clock is a machine's clock during one boot: how far it is ahead of simulated time, and how often it
 // ticks.
@@ -20,4 +23,20 @@ func (c *Cluster) setClock(m *machine) {
 	r := Split(c.o.Seed, fmt.Sprintf("clock-%d-%d", m.ID, m.epoch))
 	drift := Tick * int64(c.o.ClockDrift) / 100
 	m.clock = clock{ahead: r.Int64N(c.o.ClockSkew + 1), tick: Tick - drift + r.Int64N(2*drift+1)}
+}
+
+// extremes is the random source of Options.ExtremeTimeouts. It clears or sets the top byte of every other number, which
+// decides a draw from a small range. The other bits stay random, because a replica also draws IDs.
+type extremes struct{ rand *rand.Rand }
+
+func (e extremes) Uint64() uint64 {
+	const top = 0xff << 56
+	n := e.rand.Uint64()
+	switch e.rand.IntN(4) {
+	case 0:
+		return n &^ top
+	case 1:
+		return n | top
+	}
+	return n
 }

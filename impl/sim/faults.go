@@ -26,6 +26,13 @@ type Faults struct {
 type powerSwitch interface {
 	Crash(ids []int, power bool, down int64) int
 	down(m *machine, power bool)
+	stopInOrder(m *machine) bool
+}
+
+// stop crashes a running machine, and restarts it after down microseconds.
+func (f *Faults) stop(m *machine, power bool, down int64) {
+	f.power.down(m, power)
+	f.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 }
 
 // AimAt arms a crash at a disk call of a running machine, replacing any earlier one. The returned

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 
 	"purgelab/impl/host"
@@ -232,6 +233,9 @@ func (c *Cluster) bootConfig(m *machine, h int) replica.Config {
 	}
 	cfg.Base, cfg.Damaged, cfg.Sink = host.Base(c.shards.planned(m.meta.plane.State(), at.partition)), s.damaged, &c.trace.of[m.ID][h]
 	cfg.Rand = Split(c.o.Seed, fmt.Sprintf("replica-%d-%d-%d", m.ID, h, s.Boots))
+	if c.o.ExtremeTimeouts {
+		cfg.Rand = rand.New(extremes{cfg.Rand})
+	}
 	cfg.Defects, cfg.Plane, cfg.Hold, cfg.Compact, cfg.Transfer = c.o.Defects, true, c.o.Hold, c.o.Compact, c.o.Transfer
 	cfg.Executed = c.executedBy(m.ID, h, at.incarnation)
 	s.config = &cfg

@@ -1,6 +1,11 @@
 package sim
 
-import "purgelab/impl/host"
+import (
+	"purgelab/impl/consensus"
+	"purgelab/impl/host"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
 
 // AtRest reports whether the cluster has converged. All machines must be up, except those that were
 // crashed permanently. All replicas must serve the same committed state, with every committed purge
@@ -76,4 +81,30 @@ func (c *Cluster) Obstacle() *Obstacle {
 		}
 	}
 	return nil
+}
+
+// MissingLeader returns an obstacle if partition p has no leader although its running replicas could elect one. They can
+// if they are a majority of the newest membership that one of its voters has applied. The caller must have mended all links.
+func (c *Cluster) MissingLeader(p int) *Obstacle {
+	var running []uint64
+	var newest consensus.Membership
+	var applied op.Number
+	for id := 1; id <= c.o.Replicas; id++ {
+		r, ok := c.Member(id, p).(*replica.Replica)
+		if !ok {
+			continue
+		}
+		v, members := r.View(), r.Members()
+		if v.Role == consensus.Leader || v.Sealed || v.Copying {
+			return nil
+		}
+		running = append(running, v.Member)
+		if members.Voter(v.Member) && v.Facts.Applied >= applied {
+			newest, applied = members, v.Facts.Applied
+		}
+	}
+	if !newest.HasQuorum(running) {
+		return nil
+	}
+	return obstacle("majority-without-leader", 0, p, "partition %d has no leader, although a majority of its voters is running and connected%s", p, c.describeGroup(p))
 }

@@ -12,20 +12,31 @@ import (
 // already done so. A design that restarts its op numbers after a power loss never shuts down cleanly: it
 // would keep its log, and sequence.go expects every such power loss to erase it.
 func (c *Cluster) shutDown(m *machine) {
-	if !c.o.CleanShutdowns || c.o.volatile() || c.powerRand.IntN(3) > 0 {
-		return
+	if c.o.CleanShutdowns && !c.o.volatile() && c.powerRand.IntN(3) == 0 {
+		c.stopInOrder(m)
 	}
+}
+
+// stopInOrder stops the replicas of a machine cleanly, and reports whether it could do so with all of them.
+func (c *Cluster) stopInOrder(m *machine) (all bool) {
+	all = true
 	for h := range m.members {
 		s := &m.members[h]
 		r, ok := s.Replica.(interface{ Close() error })
-		if !ok || s.syncing == s.Replica {
+		if !ok {
+			continue
+		}
+		if s.syncing == s.Replica {
+			all = false
 			continue
 		}
 		if err := safely(r.Close); err != nil {
 			c.stopped(m, h, err)
+			all = false
 		}
 		s.Stop()
 	}
+	return all
 }
 
 // Close ends a run with an orderly shutdown of every replica, and adds those that fail to Refusals. With

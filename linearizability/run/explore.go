@@ -20,7 +20,7 @@ import (
 //     random disk calls. Disks with injected corruption and replicas with a message store get none.
 //   - In most runs, clients read everything after each fault, and from every replica at the end. Damage on a follower
 //     then appears in the history.
-//   - A quarter of the runs whose replicas can discard messages end with a removal on full disks.
+//   - A quarter of the runs whose replicas can discard messages end with a removal on full disks. A few have failovers.
 
 // DefaultSeeds is the number of seeds of the default sweep, which runs them with Settings.Explore.
 const DefaultSeeds = 3000
@@ -45,6 +45,8 @@ var exploredTuning = map[string][]int{
 	"repairs":         {0, 0, 0, 0, 0, 0, 1, 3},
 	"recovery-seals":  {0, 1, 2},
 	"final-deposal":   append(make([]int, 18), 20, 30),
+	"failovers":       append(make([]int, 24), 5),
+	"rot-at-rest":     append(make([]int, 11), 2),
 	"late-entries":    {0, 1},
 	"journal-bytes":   {0, 256},
 	"plane-heartbeat": {3, 3, 3, 3, 3, 0},
@@ -67,6 +69,12 @@ var rareTuning = map[string][]int{
 	"stores":         {0, 0, 1},
 	"store-failures": {5, 10},
 	"power-probes":   {0},
+}
+
+// failoverTuning replaces them in a run with failovers, which mostly has the server's election timeout.
+var failoverTuning = map[string][]int{
+	"election-ticks":   {150, 150, 150, 10},
+	"extreme-timeouts": {0, 1, 1, 1},
 }
 
 // explored returns a copy of s in which the seed has made the choices in which Explore differs from

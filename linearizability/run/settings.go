@@ -234,6 +234,7 @@ func (s *Settings) draw() (p *faults.Plan, err error) {
 	p.LoseMemory(class, s.Replicas, span(s), sim.Split(s.Seed, "memory"))
 	p.LoseBases(class, span(s), sim.Split(s.Seed, "bases"))
 	p.FailSteps(s.tuning()["failing-steps"], s.Replicas, span(s), sim.Split(s.Seed, "steps"))
+	p.RotAtRest(s.tuning()["rot-at-rest"], s.Replicas, span(s), sim.Split(s.Seed, "rest"))
 	p.ForgetNames(sim.Split(s.Seed, "names"))
 	p.LoseProposals(class, s.Replicas, span(s), sim.Split(s.Seed, "proposals"))
 	return p, nil

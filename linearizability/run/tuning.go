@@ -21,8 +21,11 @@ type parameter struct {
 	varied   []int // what a varied run draws from; repeats add weight
 }
 
-// values returns what a seed chooses the parameter from.
-func (p *parameter) values(s *Settings) []int {
+// values returns what a seed chooses the parameter from, after it has chosen the earlier ones.
+func (p *parameter) values(s *Settings, earlier tuning) []int {
+	if values, ok := failoverTuning[p.name]; ok && s.Explore && earlier["failovers"] > 0 {
+		return values
+	}
 	if values, ok := rareTuning[p.name]; ok && s.Explore && s.Faults == string(faults.Rare) {
 		return values
 	}
@@ -71,6 +74,9 @@ func (p *parameter) values(s *Settings) []int {
 //	late-entries      1: log entries that the network lost arrive during a later snapshot transfer
 //	final-deposal     after the workload, the leader is cut off while its successor commits this many ops; it
 //	                  must then replace a longer uncommitted tail while the partition is idle
+//	failovers         after the workload, the leader fails this often during a rejoin or a network partition; see failover.go
+//	extreme-timeouts  1: half of the random election timeouts are the shortest or the longest possible
+//	rot-at-rest       how often any bit of any file flips, on a machine that has shut down or been idle for a second
 //	plane-heartbeat   the metadata plane's heartbeat in ticks, a quarter of its election timeout (10)
 //	think-ms          the longest pause of a client between two requests (30)
 //	fill-first        1: before most purges, clients make sure that there are messages and a bookmark
@@ -93,6 +99,9 @@ func (p *parameter) values(s *Settings) []int {
 //	repairs           an operator's seals, forced incarnations and rebuilds
 //	recovery-seals    with repairs, further seals that follow a snapshot install or a stage of a rejoin
 var parameters = []parameter{
+	{"failovers", 1, 100, []int{0}},
+	{"extreme-timeouts", 1, 1, []int{0}},
+	{"rot-at-rest", 1, 100, []int{0}},
 	{"async-fsync", 1, 1, []int{0, 1, 1}},
 	{"write-buffer", 1, 1 << 30, []int{0, 0, 100, 1000, 1 << 16}},
 	{"preallocate", 1, 1, []int{0, 1}},
@@ -216,7 +225,7 @@ func (t tuning) drawn(s *Settings) tuning {
 	for _, p := range parameters {
 		n, fixed := t[p.name]
 		if !fixed && s.mayDraw(p.name, out) {
-			choose(s, p.name, &n, p.values(s)...)
+			choose(s, p.name, &n, p.values(s, out)...)
 		}
 		if n != 0 {
 			out[p.name] = n
@@ -238,6 +247,10 @@ func (s *Settings) mayDraw(name string, earlier tuning) bool {
 		return faulty && s.CompactOps > 0
 	case "final-deposal":
 		return faulty && !s.planned() && s.CompactOps > 0 && s.Replicas > 1 && s.rejoins()
+	case "failovers":
+		return faulty && !s.planned() && s.Replicas > 1 && s.rejoins()
+	case "rot-at-rest":
+		return faulty && !s.planned() && s.rejoins()
 	case "stores", "store-failures":
 		return !s.inPlace()
 	case "disk-kib":
@@ -284,7 +297,7 @@ func (t tuning) apply(o *sim.Options) {
 	}
 	o.PromptRemoval, o.FullDisks = t["prompt-removal"] == 1, t["full-disks"]
 	o.RareProbes, o.LossySyncs, o.AgreedFloors = t["rare-probes"] == 1, t["lossy-fsync"] == 1, t["agreed-floors"] == 1
-	o.LateEntries = t["late-entries"] == 1
+	o.LateEntries, o.ExtremeTimeouts = t["late-entries"] == 1, t["extreme-timeouts"] == 1
 	o.LostPurgeReplies, o.PlaneHeartbeat = t["purge-retries"], t["plane-heartbeat"]
 }
 

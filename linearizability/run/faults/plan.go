@@ -57,7 +57,7 @@ type Fault struct {
 	// Again, if not 0, crashes it once more at that call of its recovery. Within, if not
 	// 0, is a timeout after which any call triggers the crash.
 	//
-	// Crash-amid-topic uses Power, and Within as a timeout that cancels it.
+	// Crash-amid-topic and rot-at-rest use Power, and Within as a timeout that cancels them.
 	Label  string `json:"label,omitempty"`
 	Call   int    `json:"call,omitempty"`
 	After  bool   `json:"after,omitempty"`

@@ -67,6 +67,9 @@ const (
 	LoseMessages Kind = "lose-messages"
 	// SlowStore delays some calls to one replica's message store, so that later calls overtake them.
 	SlowStore Kind = "slow-store"
+	// RotAtRest shuts one replica's machine down in order, and flips any bit of any file. With Within, it instead
+	// waits that long for the machine to be idle for a second, and crashes it.
+	RotAtRest Kind = "rot-at-rest"
 )
 
 // kind is all that plans, runs and reports know about a Kind.
@@ -135,6 +138,7 @@ var table = []kind{
 		name: SlowStore, label: "slow store", replicas: oneReplica, inject: (*Injection).slowStore,
 		draw: weighted{6, drawSlowStoreInInstall}, affects: Target.installsIntoStores,
 	},
+	{name: RotAtRest, label: "file corrupted at rest", replicas: oneReplica, storage: true, inject: (*Injection).rotAtRest},
 }
 
 // Kinds lists all kinds of fault, in the order in which reports print them.
