@@ -170,6 +170,9 @@ func TestBookmarkSurvivesTwoTornWrites(t *testing.T) {
 		r, faults, o := faultfs.New(faultfs.ShortWrite), faultfs.NewSet(), options(d)
 		o.FS = faults.Wrap(o.FS)
 		e := mustOpen(t, o)
+		if e.Facts().Applied < n-1 {
+			require.NoError(t, e.Apply(n-1, engine.Effect{}))
+		}
 		r.Arg = bytes
 		faults.Add(r)
 		require.Error(t, e.Apply(n, effect))
