@@ -100,6 +100,7 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	}
 	b.MustSync = b.State != nil && promises || b.After != nil || n.anyPersisted(b.Entries)
 	n.noteOffers(rd.Messages)
+	n.addCommit(rd.Messages)
 	n.defectWithholdFirstEntry(rd.Messages)
 	n.defectNoteCarried(rd.Entries)
 	if b.Early, b.Late = n.split(n.defectMute(rd.Messages)); n.silent() {

@@ -113,13 +113,14 @@ func (n *Node) Tick() {
 		return
 	}
 	n.timer.tick(n.role == Candidate && n.out)
-	switch {
-	case n.timer.expired() && n.mayCampaign():
+	// This comes first, because a campaign restarts the timer even if raft skips it, as it does for a learner.
+	if n.timer.elapsed >= n.election && n.role == Follower && n.leader != raft.None {
+		_ = n.raw.ForgetLeader()
+		n.changed()
+	}
+	if n.timer.expired() && n.mayCampaign() {
 		n.timer.reset(false)
 		_ = n.raw.Campaign() // never fails; raft silently skips a campaign that it cannot start
-		n.changed()
-	case n.timer.elapsed == n.election && n.role == Follower && n.leader != raft.None:
-		_ = n.raw.ForgetLeader()
 		n.changed()
 	}
 }
@@ -165,6 +166,9 @@ func (n *Node) Step(m *raftpb.Message) error {
 		} else if n.role == Candidate && n.term == term {
 			n.timer.waiting = false // the vote may be split, and then waiting does not help
 		}
+	}
+	if isElection(m.GetType()) {
+		n.learnCommit(m)
 	}
 	return nil
 }
