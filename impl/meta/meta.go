@@ -195,7 +195,10 @@ func openMember(cfg Config) (*Machine, error) {
 		m.state.topics[0].Name = cfg.InitialName
 	}
 	var err error
-	if m.jr, _, err = journal.Open(journal.Options{FS: cfg.FS, Dir: cfg.dataDir() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes}); err != nil {
+	m.jr, _, err = journal.Open(journal.Options{
+		FS: cfg.FS, Dir: cfg.dataDir() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes, Logger: cfg.Logger,
+	})
+	if err != nil {
 		return nil, err
 	}
 	members := make([]uint64, len(cfg.Members))
@@ -229,6 +232,15 @@ func (m *Machine) catchUp() (err error) {
 	return m.advance()
 }
 
+// Close stops the replica cleanly, so that its next start detects damage to its last write. It must not be called after
+// Step has failed.
+func (m *Machine) Close() error {
+	if err := errors.Join(m.jr.Prove(), m.jr.Close()); err != nil {
+		return fmt.Errorf("meta %d: close: %w", m.cfg.ID, err)
+	}
+	return nil
+}
+
 // Step processes one input. After an error the replica must be reopened; everything that it
 // acknowledged is on its disk.
 func (m *Machine) Step(in Input) (out Output, err error) {
@@ -244,6 +256,9 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 		m.tell()
 		m.watch()
 		m.join()
+		if !m.pending {
+			err = m.jr.Tick()
+		}
 	case in.Message != nil && in.Message.Report != nil:
 		m.heard(in.Message.Report)
 	case in.Message != nil && in.Message.Join != 0:

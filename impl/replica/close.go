@@ -17,12 +17,13 @@ func (r *Replica) Close() error {
 }
 
 // Stop makes every acknowledged op durable and records a clean shutdown, so that the replica can
-// trust its disk even after a later power loss. The replica must not be used afterwards.
+// trust its disk even after a later power loss, and detects damage to its last write.
+// The replica must not be used afterwards.
 func (r *Replica) Stop() error {
 	if !r.running() {
 		return nil // everything that it acknowledged is durable
 	}
-	if err := r.jr.Sync(); err != nil || !r.cfg.Policy.acksBeforeSync() {
+	if err := r.jr.Prove(); err != nil || !r.cfg.Policy.acksBeforeSync() {
 		return err
 	}
 	if r.cfg.Design.Agrees() {

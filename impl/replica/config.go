@@ -131,6 +131,6 @@ func (c *Config) directory() datadir.Dir {
 	return datadir.Dir{Options: datadir.Options{
 		FS: c.FS, Path: c.Dir, Identity: c.identity(), Alone: len(c.Members) == 1, JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
 		BookmarkSlack: c.BookmarkSlack, RemoveLast: c.PromptRemoval,
-		OpenEngine: c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand,
+		OpenEngine: c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand, Logger: c.Logger,
 	}}
 }

@@ -141,7 +141,7 @@ func (r *Replica) dispatch(in *Input) error {
 	case r.copy != nil:
 		return r.stepCopy(in)
 	case in.Tick:
-		r.tick()
+		return r.tick()
 	case in.Elect:
 		r.node.Elect()
 	case in.Message != nil:
@@ -181,7 +181,7 @@ func (r *Replica) receive(m *Message) error {
 	return nil
 }
 
-func (r *Replica) tick() {
+func (r *Replica) tick() error {
 	r.tickScheduler()
 	r.node.Tick()
 	r.retryReads()
@@ -192,6 +192,10 @@ func (r *Replica) tick() {
 	r.tickFetch()
 	r.tickOffers()
 	r.resumeCompaction()
+	if r.raft.stage != idle {
+		return nil
+	}
+	return r.jr.Tick()
 }
 
 // send addresses m to a machine and adds it to the output.

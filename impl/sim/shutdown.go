@@ -36,6 +36,13 @@ func (c *Cluster) stopInOrder(m *machine) (all bool) {
 		}
 		s.Stop()
 	}
+	if p := m.meta.plane; p != nil {
+		if err := m.stepError(safely(p.Close)); err != nil {
+			c.stopped(m, metaSlotNumber, err)
+			all = false
+		}
+		m.meta.plane = nil
+	}
 	return all
 }
 

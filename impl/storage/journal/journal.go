@@ -42,10 +42,10 @@
 // The last file may be preallocated, with zeros after its last frame.
 //
 // A bad frame s is corruption if a later intact frame has synced >= s, or if its file has a
-// successor; otherwise it is a torn tail. Open finishes by writing an empty frame whose synced
-// field covers all recovered frames, so later damage to them counts as corruption.
+// successor; otherwise it is a torn tail. Prove writes an empty frame whose synced field covers all
+// others. Open does that, and so does a journal's owner when it stops or is idle; see prove.go.
 //
-// Corruption of the last frame cannot be told from a torn write. The replica then forgets an entry,
+// Until then, corruption of the last batch cannot be told from a torn write. The replica forgets an entry,
 // a term or a vote, and two such losses, or one during an election, can lose a committed op. Closing
 // that window needs a second fsync per batch, or a leader that remembers acknowledgements (Alagappan
 // et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
@@ -58,6 +58,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/defect"
 	"purgelab/impl/internal/raftlog"
@@ -97,6 +99,8 @@ type Options struct {
 	// next file begins.
 	Room    bool
 	Defects defect.Set
+	// Logger, if not nil, gets a warning when Open truncates a torn tail.
+	Logger hclog.Logger
 }
 
 // ref is the location of an entry on disk.
@@ -138,9 +142,10 @@ type Journal struct {
 	old       vfs.File // an older file, open for reading
 	oldNumber uint32
 
-	proved bool // the last frame that Open found is empty and marks all earlier ones as fsynced
-	failed error
-	buf    []byte
+	proved    bool // the last frame is empty, and marks all earlier ones as fsynced
+	idleTicks int  // calls of Tick since the last frame, or since the last attempt to write one
+	failed    error
+	buf       []byte
 }
 
 var _ raftlog.Log = (*Journal)(nil)
@@ -200,18 +205,10 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 		// Encode the frame again: it records syncedSeq, which Roll has just advanced.
 		j.buf = appendFrame(j.buf[:0], j.sum, j.o.Identity.Incarnation, j.seq+1, j.syncedSeq, state, entries)
 	}
-	if _, err := j.file.WriteAt("journal.append.write", j.buf, j.size); err != nil {
-		err = fmt.Errorf("journal: append: %w", err)
-		// Remove the partial frame. Once this file has a successor, it would count as corruption.
-		if e := j.file.Truncate("journal.append.undo", j.size); e != nil {
-			j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
-		}
-		j.room = false
-		return err
-	}
 	at := j.size
-	j.size += int64(len(j.buf))
-	j.seq++
+	if err := j.writeFrame("journal.append.write", "journal.append.undo"); err != nil {
+		return fmt.Errorf("journal: append: %w", err)
+	}
 	if state != nil {
 		j.state = *state
 	}
@@ -228,6 +225,24 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 	if cap(j.buf) > keptBuffer {
 		j.buf = nil
 	}
+	return nil
+}
+
+// writeFrame writes the frame in j.buf at the end of the current file. An error leaves the file unchanged, or the journal
+// failed.
+func (j *Journal) writeFrame(write, undo vfs.Label) error {
+	j.idleTicks = 0
+	if _, err := j.file.WriteAt(write, j.buf, j.size); err != nil {
+		// Remove the partial frame. Once this file has a successor, it would count as corruption.
+		if e := j.file.Truncate(undo, j.size); e != nil {
+			j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
+		}
+		j.room = false
+		return err
+	}
+	j.size += int64(len(j.buf))
+	j.seq++
+	j.proved = false
 	return nil
 }
 

@@ -75,7 +75,11 @@ func Open(o Options) (*Journal, Report, error) {
 			return nil, r, &corrupt.Error{File: j.name(want), What: "journal file number", Want: want, Got: n}
 		}
 	}
-	if err := j.open(numbers, &from, &r); err != nil {
+	err = j.open(numbers, &from, &r)
+	if r.Torn != nil && o.Logger != nil {
+		o.Logger.Warn("truncated a torn write at the end of a journal", "bytes", r.Cut, "error", r.Torn)
+	}
+	if err != nil {
 		j.Close()
 		return nil, r, err
 	}
@@ -275,20 +279,10 @@ func (j *Journal) settle() error {
 	if j.defectTrustRecovered() {
 		return j.noteSync(nil)
 	}
-	known := j.seq == 0 || j.proved
 	if err := j.sync("journal.open.sync"); err != nil {
 		return err
 	}
-	if known {
-		return nil
-	}
-	j.buf = appendFrame(j.buf[:0], j.sum, j.o.Identity.Incarnation, j.seq+1, j.syncedSeq, nil, nil)
-	if _, err := j.file.WriteAt("journal.open.prove", j.buf, j.size); err != nil {
-		return fmt.Errorf("journal: open: %w", err)
-	}
-	j.seq++
-	j.size += int64(len(j.buf))
-	return j.sync("journal.open.prove-sync")
+	return j.writeProof("journal.open.prove")
 }
 
 func (j *Journal) removeFile(name string) error {

@@ -104,7 +104,7 @@ func (p *plane) run() error {
 		}
 		select {
 		case <-p.b.ctx.Done():
-			return nil
+			return p.machine.Close()
 		case <-ticks.C:
 			p.passStandings()
 			err = p.step(meta.Input{Tick: true})

@@ -31,6 +31,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/hashicorp/go-hclog"
+
 	"purgelab/impl/defect"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/storage/corrupt"
@@ -55,6 +57,7 @@ type Options struct {
 	RemoveLast                 bool // see engine.Options
 	OpenEngine                 func(engine.Options) (engine.Engine, engine.Report, error)
 	Defects                    defect.Set
+	Logger                     hclog.Logger // may be nil
 	// Calls and Rand serve an engine whose messages are in a store.
 	Calls *engine.Calls
 	Rand  *rand.Rand
@@ -116,7 +119,7 @@ func (d *Dir) journalPath(name string) string { return d.path(name) + "/journal"
 // openJournal opens the journal at path. It is for logs that are inspected or copied, not for the
 // journal to which the running replica appends.
 func (d *Dir) openJournal(path string) (*journal.Journal, error) {
-	jr, _, err := journal.Open(journal.Options{FS: d.FS, Dir: path, Identity: d.Identity, FileBytes: d.JournalBytes})
+	jr, _, err := journal.Open(journal.Options{FS: d.FS, Dir: path, Identity: d.Identity, FileBytes: d.JournalBytes, Logger: d.Logger})
 	return jr, err
 }
 
