@@ -19,8 +19,8 @@ type Supervisor struct {
 	// Incarnation is the one that the replica runs, or ran last; 0 before the first boot.
 	Incarnation op.Incarnation
 
-	sealed  bool // Seal has returned true
-	intents int  // number of intents that NewIntents has returned
+	sealed bool          // Seal has returned true
+	intent op.Generation // the last one that NewIntents has returned
 }
 
 // Outdated reports whether the replica must be replaced by one of a later incarnation.
@@ -41,8 +41,12 @@ func (s *Supervisor) Seal(p *meta.Partition) bool {
 // given yet.
 func (s *Supervisor) NewIntents(p *meta.Partition) []replica.Intent {
 	var list []replica.Intent
-	for ; s.intents < len(p.Intents); s.intents++ {
-		list = append(list, replica.Intent(p.Intents[s.intents]))
+	given := len(p.Intents)
+	for given > 0 && p.Intents[given-1].Generation > s.intent {
+		given--
+	}
+	for _, in := range p.Intents[given:] {
+		list, s.intent = append(list, replica.Intent(in)), in.Generation
 	}
 	return list
 }

@@ -92,13 +92,13 @@ func (p *Partition) amendedBy(x *Standing) bool {
 // the log, the machine that holds it, and the term and number of its last op. The field Machine is
 // 0 if no log survived.
 type Source struct {
-	From    op.Incarnation
-	Machine int
-	Term    uint64
-	Last    op.Number
+	From    op.Incarnation `cbor:"1,keyasint,omitempty"`
+	Machine int            `cbor:"2,keyasint,omitempty"`
+	Term    uint64         `cbor:"3,keyasint,omitempty"`
+	Last    op.Number      `cbor:"4,keyasint,omitempty"`
 	// Forced means that even fsynced ops may be lost: an operator did not wait for all reports,
 	// or too few logs survived.
-	Forced bool
+	Forced bool `cbor:"5,keyasint,omitempty"`
 }
 
 // suspect reports whether the given machine has told the metadata plane that its replica of p may

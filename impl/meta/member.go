@@ -23,7 +23,9 @@ import (
 //
 //	<dir>/member        the current ID, and where its files are
 //	<dir>/journal/      the journal under the first ID
-//	<dir>/m<id>/        the files under a later ID
+//	<dir>/snapshot      its snapshot, if any
+//	<dir>/m<id>/        those files under a later ID
+//	<dir>/m<id>-<op>/   those files after the install of another replica's snapshot
 //
 // Rejoining works as follows:
 //
@@ -55,6 +57,8 @@ type memberRecord struct {
 	ID      memberID
 	DataDir string // directory of the member's files, relative to Config.Dir
 	Joining bool   // the member is not a voter yet
+
+	snapshots bool // the directory may have a snapshot; stored as version 2 of the record
 }
 
 // LostError means that a replica's disk is empty, although the replica existed before.
@@ -99,14 +103,20 @@ func (c *Config) findMember() error {
 	case answer != record.Value:
 		return err
 	}
+	b, snapshots := codec.CutVersion2(b)
 	if err := decodeStored(b, &c.member); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
+	c.member.snapshots = snapshots
 	return nil
 }
 
 func (c *Config) writeMember() error {
-	return record.Write(c.FS, "meta.member", c.Dir+"/member", c.identity(), codec.Encode(&c.member))
+	b := codec.Encode(&c.member)
+	if c.member.snapshots {
+		b = append([]byte(codec.Version2), b...)
+	}
+	return record.Write(c.FS, "meta.member", c.Dir+"/member", c.identity(), b)
 }
 
 // RemovedError means that a joining member was removed from the Raft group before it became a voter.
@@ -140,13 +150,17 @@ func (c *Config) renounce() error {
 		c.member.ID = memberID(c.Rand.Uint32()>>8)<<8 | memberID(c.ID)
 	}
 	c.member.DataDir, c.member.Joining = fmt.Sprintf("m%x", c.member.ID), true
-	if err := c.FS.Mkdir("meta.member.mkdir", c.dataDir()); err != nil {
-		return err
-	}
-	if err := c.FS.SyncDir("meta.member.mkdir.dirsync", c.Dir); err != nil {
+	if err := c.makeDataDir(); err != nil {
 		return err
 	}
 	return c.writeMember()
+}
+
+func (c *Config) makeDataDir() error {
+	if err := c.FS.Mkdir("meta.member.mkdir", c.dataDir()); err != nil {
+		return err
+	}
+	return c.FS.SyncDir("meta.member.mkdir.dirsync", c.Dir)
 }
 
 // joined records on disk that this replica has become a voter. A replica that loses data rejoins
@@ -159,15 +173,15 @@ func (c *Config) joined() error {
 	return c.removeOthers()
 }
 
-// removeOthers removes the files that this replica kept under its earlier member IDs. Startup calls
-// it too, because a power loss may restore them.
+// removeOthers removes the files that this replica kept under its earlier member IDs, or before an install.
+// Startup calls it too, because a power loss may restore them.
 func (c *Config) removeOthers() error {
 	names, err := c.FS.List(c.Dir)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		own := name == c.member.DataDir+"/" || c.member.DataDir == rootDataDir && name == "journal/" || strings.HasPrefix(name, "member")
+		own := name == c.member.DataDir+"/" || c.member.DataDir == rootDataDir && (name == "journal/" || name == "snapshot") || strings.HasPrefix(name, "member")
 		if own {
 			continue
 		}
@@ -224,8 +238,7 @@ func (m *Machine) takeJoin(id memberID) error {
 	if err != nil {
 		return err
 	}
-	next.out, next.local = m.out, m.local
-	*m = *next
+	m.replaceWith(next)
 	m.cfg.Damaged = nil
 	return nil
 }

@@ -17,12 +17,12 @@
 //     others.
 //
 // An intent takes effect only when the partition's own log commits the purge. The plane does not
-// learn of that, and keeps all intents until their partition is deleted.
+// learn of that, and keeps an intent until a later one supersedes it or its partition is deleted.
 //
 // # State and disk
 //
-// The state is small. It lives in memory and is rebuilt at startup from the journal, which is
-// never compacted. Because the stored commit index may lag, the state after a restart can be
+// The state is small. It lives in memory and is rebuilt at startup from a snapshot and the journal;
+// see snapshot.go. Because the stored commit index may lag, the state after a restart can be
 // stale until a leader is heard. Callers must therefore not conclude from it that something does
 // not exist.
 //
@@ -30,6 +30,7 @@
 package meta
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -65,7 +66,9 @@ type Config struct {
 	Sessions int
 	// GapEvery, if not 0, skips a generation at each intent whose op number it divides, to test
 	// that nothing relies on consecutive generations. It must be the same on all members.
-	GapEvery                      int
+	GapEvery int
+	// CompactOps is the number of ops between two compactions of the journal; 0 means DefaultCompactOps.
+	CompactOps                    int
 	HeartbeatTicks, ElectionTicks int
 	JournalBytes                  int
 	Rand                          *rand.Rand
@@ -88,7 +91,8 @@ type Message struct {
 	Report   *Request // replaces Raft: the recovery status of a partition replica on the sender
 	// Join, if not 0, replaces Raft. It is the member ID with which the sender asks to join or,
 	// in a reply, the receiver's ID that was removed.
-	Join uint64
+	Join     uint64
+	Snapshot *SnapshotPart // replaces Raft
 }
 
 // Call is a client's request to the metadata plane, such as to create a topic. The caller chooses
@@ -149,6 +153,10 @@ type Machine struct {
 	// deleting holds the topics whose deletion was proposed in this term.
 	deleting map[string]bool
 
+	compacted op.Number     // the last applied op at the last compaction, or at the last attempt
+	saved     savedSnapshot // the snapshot on disk; empty if there is none
+	fetch     *fetch        // nil unless it fetches a snapshot
+
 	local       []Local
 	reportLater int
 	dying       []dying
@@ -162,6 +170,7 @@ type Machine struct {
 // replica that has lost its data takes a new member ID and rejoins. Open fails if that is the
 // only replica, or if the disk belongs to another.
 func Open(cfg Config) (*Machine, error) {
+	cfg.CompactOps = cmp.Or(cfg.CompactOps, DefaultCompactOps)
 	err := cfg.findMember()
 	if err == nil {
 		err = cfg.Damaged
@@ -194,22 +203,25 @@ func openMember(cfg Config) (*Machine, error) {
 	if len(cfg.Initial) > 0 {
 		m.state.topics[0].Name = cfg.InitialName
 	}
-	var err error
+	members, err := m.loadSnapshot()
+	if err != nil {
+		return nil, err
+	}
 	m.jr, _, err = journal.Open(journal.Options{
 		FS: cfg.FS, Dir: cfg.dataDir() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes, Logger: cfg.Logger,
 	})
 	if err != nil {
 		return nil, err
 	}
-	members := make([]uint64, len(cfg.Members))
-	for i, v := range cfg.Members {
-		members[i] = uint64(v)
-	}
 	m.node, err = consensus.New(consensus.Config{
-		ID: cfg.member.ID, Members: consensus.Membership{Voters: members}, Log: m.jr, Rand: cfg.Rand,
+		ID: cfg.member.ID, Members: members, Log: m.jr, Applied: m.applied, Rand: cfg.Rand,
 		HeartbeatTicks: cfg.HeartbeatTicks, ElectionTicks: cfg.ElectionTicks, Logger: cfg.Logger,
 	})
 	if err != nil {
+		return nil, err
+	}
+	// The op that made this member a voter may have arrived inside the snapshot.
+	if err := m.changed([]consensus.Changed{{Members: members}}); err != nil {
 		return nil, err
 	}
 	if err := m.catchUp(); err != nil {
@@ -219,6 +231,12 @@ func openMember(cfg Config) (*Machine, error) {
 		return m, nil
 	}
 	return m, m.cfg.removeOthers()
+}
+
+// replaceWith overwrites m with the same replica, reopened in the middle of a step.
+func (m *Machine) replaceWith(next *Machine) {
+	next.out, next.local = m.out, m.local
+	*m = *next
 }
 
 // catchUp replays the committed ops in the journal at startup, to bring this replica's copy of the
@@ -256,6 +274,7 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 		m.tell()
 		m.watch()
 		m.join()
+		m.tickFetch()
 		if !m.pending {
 			err = m.jr.Tick()
 		}
@@ -263,8 +282,11 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 		m.heard(in.Message.Report)
 	case in.Message != nil && in.Message.Join != 0:
 		err = m.takeJoin(in.Message.Join)
+	case in.Message != nil && in.Message.Snapshot != nil:
+		m.takePart(in.Message.From, in.Message.Snapshot)
 	case in.Message != nil:
 		_ = m.node.Step(in.Message.Raft) // a message that raft rejects has no effect
+		m.takeOffer()
 	case in.Call != nil:
 		m.call(in.Call)
 	case in.Work && m.pending:
@@ -274,6 +296,12 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 	}
 	if err == nil {
 		err = m.advance()
+	}
+	if err == nil {
+		err = m.installIfFetched()
+	}
+	if err == nil {
+		err = m.compactIfDue()
 	}
 	if err != nil {
 		return Output{}, fmt.Errorf("meta %d: %w", m.cfg.ID, err)

@@ -10,7 +10,7 @@ import (
 )
 
 // State is the metadata plane's replicated state. The same ops give the same state on every
-// replica.
+// replica, but for superseded intents.
 type State struct {
 	topics   []TopicState // by number
 	sessions []session    // by number
@@ -39,33 +39,33 @@ type TopicState struct {
 
 // Partition is one partition in its latest incarnation.
 type Partition struct {
-	Topic       Topic
-	ID          op.Partition
-	Incarnation op.Incarnation
-	Serial      Serial
-	Deleted     bool
+	Topic       Topic          `cbor:"1,keyasint,omitempty"`
+	ID          op.Partition   `cbor:"2,keyasint,omitempty"`
+	Incarnation op.Incarnation `cbor:"3,keyasint,omitempty"`
+	Serial      Serial         `cbor:"4,keyasint,omitempty"`
+	Deleted     bool           `cbor:"5,keyasint,omitempty"`
 	// First is the incarnation in which the partition was created. Each later one continues from
 	// a log of its predecessor, which Source identifies.
-	First  op.Incarnation
-	Source Source
+	First  op.Incarnation `cbor:"6,keyasint,omitempty"`
+	Source Source         `cbor:"7,keyasint"`
 	// Forced is the last incarnation that ForceIncarnation ended, or 0. The logs of the
 	// incarnations up to it may hold writes that no later one has.
-	Forced op.Incarnation
+	Forced op.Incarnation `cbor:"8,keyasint,omitempty"`
 	// Sealed means that the incarnation is ending. Standings holds the machines' reports, and
 	// after a seal only those made since. The list is never modified in place.
-	Sealed    bool
-	Standings []Standing
-	// Intents are the purges since the partition was created, by generation. The
-	// list only grows, and its elements never change.
-	Intents []Intent
+	Sealed    bool       `cbor:"9,keyasint,omitempty"`
+	Standings []Standing `cbor:"10,keyasint,omitempty"`
+	// Intents are the purges since the partition was created, by generation, except some that an
+	// unconditional one has superseded. The elements never change.
+	Intents []Intent `cbor:"11,keyasint,omitempty"`
 }
 
 // Intent is a purge request that the metadata plane has committed.
 type Intent struct {
-	Generation op.Generation
-	// Previous is the generation of the preceding intent in Partition.Intents, or 0 for the first.
-	Previous op.Generation
-	Expected *op.Position
+	Generation op.Generation `cbor:"1,keyasint"`
+	// Previous is the generation of the partition's preceding intent, or 0 for the first.
+	Previous op.Generation `cbor:"2,keyasint,omitempty"`
+	Expected *op.Position  `cbor:"3,keyasint,omitempty"`
 }
 
 // Highest returns the generation of the partition's latest committed purge request, or 0 if it has

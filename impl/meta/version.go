@@ -2,7 +2,7 @@ package meta
 
 import "purgelab/model/op"
 
-// The state is rebuilt from the whole journal, so a command must keep the effect that it had
+// The state is rebuilt from the journal, so a command must keep the effect that it had
 // when it was written. A rule that changes an effect therefore applies only to commands of
 // version 2. A replica that knows only version 1 stops at such a command instead of reaching
 // another state. The leader uses version 2 only where the rules may differ, so that old and new

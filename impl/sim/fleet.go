@@ -163,7 +163,7 @@ func (f *fleet) config(m *machine, at shard) replica.Config {
 func (f *fleet) metaConfig(m *machine) meta.Config {
 	cfg := meta.Config{
 		ID: m.ID, Members: host.Members(f.o.Replicas), Cluster: host.ClusterID, FS: m.FS(), Dir: metaDir, Damaged: m.meta.damaged,
-		Sessions: f.o.PlaneSessions, GapEvery: gapEvery, JournalBytes: f.o.JournalBytes,
+		Sessions: f.o.PlaneSessions, GapEvery: gapEvery, CompactOps: f.o.PlaneCompactOps, JournalBytes: f.o.JournalBytes,
 		HeartbeatTicks: f.o.PlaneHeartbeat, ElectionTicks: 4 * f.o.PlaneHeartbeat,
 		Rand: Split(f.o.Seed, fmt.Sprintf("meta-%d-%d", m.ID, m.meta.boots)), Defects: f.o.Defects,
 	}

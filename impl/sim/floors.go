@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -55,6 +56,7 @@ func newFloorKeeper(machines *fleet, links *Links) *floorKeeper {
 	if o := &machines.o; !o.AgreedFloors || o.Design.Agrees() || o.Replicas == 1 {
 		return nil
 	}
+	machines.o.PlaneCompactOps = math.MaxInt32 // a follower needs every intent, also a superseded one
 	return &floorKeeper{machines.env, machines, links, make([]floors, len(machines.shards.list))}
 }
 

@@ -78,6 +78,7 @@ func (p *parameter) values(s *Settings, earlier tuning) []int {
 //	extreme-timeouts  1: half of the random election timeouts are the shortest or the longest possible
 //	rot-at-rest       how often any bit of any file flips, on a machine that has shut down or been idle for a second
 //	plane-heartbeat   the metadata plane's heartbeat in ticks, a quarter of its election timeout (10)
+//	plane-compact-ops the ops between two compactions of the metadata plane's journal (1,000); none with agreed-floors
 //	think-ms          the longest pause of a client between two requests (30)
 //	fill-first        1: before most purges, clients make sure that there are messages and a bookmark
 //	purge-weight      a factor on the frequency of purges (1)
@@ -132,6 +133,7 @@ var parameters = []parameter{
 	{"late-entries", 1, 1, []int{0}},
 	{"final-deposal", 1, 100, []int{0}},
 	{"plane-heartbeat", 2, 20, []int{0}},
+	{"plane-compact-ops", 2, 1_000_000, []int{0}},
 	{"think-ms", 1, 100, []int{0}},
 	{"fill-first", 1, 1, []int{0}},
 	{"purge-weight", 1, 1000, []int{0}},
@@ -298,7 +300,7 @@ func (t tuning) apply(o *sim.Options) {
 	o.PromptRemoval, o.FullDisks = t["prompt-removal"] == 1, t["full-disks"]
 	o.RareProbes, o.LossySyncs, o.AgreedFloors = t["rare-probes"] == 1, t["lossy-fsync"] == 1, t["agreed-floors"] == 1
 	o.LateEntries, o.ExtremeTimeouts = t["late-entries"] == 1, t["extreme-timeouts"] == 1
-	o.LostPurgeReplies, o.PlaneHeartbeat = t["purge-retries"], t["plane-heartbeat"]
+	o.LostPurgeReplies, o.PlaneHeartbeat, o.PlaneCompactOps = t["purge-retries"], t["plane-heartbeat"], t["plane-compact-ops"]
 }
 
 // tuneWorkload overrides the workload's options with the low-level parameters in s.Tune.

@@ -262,9 +262,7 @@ func (m *planeModel) partitionDifference(s *meta.State, got, want *meta.Partitio
 		got.Deleted == want.Deleted && got.First == want.First && got.Source == want.Source && got.Forced == want.Forced && got.Sealed == want.Sealed &&
 		len(got.Standings) == len(want.Standings) &&
 		!slices.ContainsFunc(want.Standings, func(x meta.Standing) bool { return !slices.Contains(got.Standings, x) }) &&
-		slices.EqualFunc(got.Intents, want.Intents, func(a, b meta.Intent) bool {
-			return a.Generation == b.Generation && a.Previous == b.Previous && sameCondition(a.Expected, b.Expected)
-		})
+		sameIntents(got.Intents, want.Intents)
 	if !same {
 		return fmt.Sprintf("a partition is %+v; expected %+v", *got, *want)
 	}
@@ -277,4 +275,14 @@ func (m *planeModel) partitionDifference(s *meta.State, got, want *meta.Partitio
 			source, safe, s.MajoritySuspect(got), want.Standings, best, enough, m.lacksQuorum(want))
 	}
 	return ""
+}
+
+// sameIntents reports whether got has all the intents in want, or those from an unconditional one on.
+func sameIntents(got, want []meta.Intent) bool {
+	if len(got) > 0 && len(got) < len(want) && got[0].Expected == nil {
+		want = want[len(want)-len(got):]
+	}
+	return slices.EqualFunc(got, want, func(a, b meta.Intent) bool {
+		return a.Generation == b.Generation && a.Previous == b.Previous && sameCondition(a.Expected, b.Expected)
+	})
 }

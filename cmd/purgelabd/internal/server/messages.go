@@ -36,13 +36,14 @@ const (
 	serveTimeout = 2 * maxAttempt
 )
 
-// control is a message between nodes that is not replica traffic. Exactly one of Report, Query and
-// Result is set. ID pairs a result with its query.
+// control is a message between nodes that is not replica traffic. Exactly one of Report, Query,
+// Result and Snapshot is set. ID pairs a result with its query.
 type control struct {
-	Report *meta.Request `cbor:"1,keyasint,omitempty"`
-	ID     uint64        `cbor:"2,keyasint,omitempty"`
-	Query  *query        `cbor:"3,keyasint,omitempty"`
-	Result *result       `cbor:"4,keyasint,omitempty"`
+	Report   *meta.Request      `cbor:"1,keyasint,omitempty"`
+	ID       uint64             `cbor:"2,keyasint,omitempty"`
+	Query    *query             `cbor:"3,keyasint,omitempty"`
+	Result   *result            `cbor:"4,keyasint,omitempty"`
+	Snapshot *meta.SnapshotPart `cbor:"5,keyasint,omitempty"`
 }
 
 // query is a request that a node forwards to a leader. The field Command goes to the leader of the
@@ -95,8 +96,8 @@ func (b *Broker) sendReplicaMessage(buf []byte, m *replica.Message) {
 }
 
 func (b *Broker) sendPlaneMessage(m *meta.Message) {
-	if m.Report != nil {
-		b.sendControl(m.To, &control{Report: m.Report})
+	if m.Report != nil || m.Snapshot != nil {
+		b.sendControl(m.To, &control{Report: m.Report, Snapshot: m.Snapshot})
 		return
 	}
 	b.sendReplicaMessage(nil, &replica.Message{From: m.From, To: m.To, Partition: meta.OwnPartition, Raft: m.Raft, Join: m.Join})
@@ -150,8 +151,8 @@ func (b *Broker) receive(from int, payload []byte) error {
 		if n := b.catalog.Load().numbered(m.Partition).running(); n != nil {
 			n.Deliver(m, len(payload))
 		}
-	case c.Report != nil:
-		b.plane.offer(planeInput{message: &meta.Message{From: from, To: b.cfg.ID, Report: c.Report}})
+	case c.Report != nil || c.Snapshot != nil:
+		b.plane.offer(planeInput{message: &meta.Message{From: from, To: b.cfg.ID, Report: c.Report, Snapshot: c.Snapshot}})
 	case c.Query != nil:
 		b.serveRemote(from, c.ID, c.Query)
 	case c.Result != nil:
