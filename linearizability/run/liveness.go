@@ -21,8 +21,8 @@ const (
 	// quiescent: every replica has rejoined, serves and has caught up, every intent is
 	// settled everywhere, and no client is waiting.
 	RestTicks = 1500
-	// ServeTicks bounds the further time in which every partition must acknowledge an
-	// append and then a purge, and every replica must apply them.
+	// ServeTicks bounds the further time in which a partition must acknowledge an append and then a
+	// purge, and every replica must apply them. One client tests the partitions in turn.
 	ServeTicks = 300
 )
 
@@ -33,8 +33,10 @@ func ticksSince(begun int64, c *sim.Cluster) int64 {
 // quiesce runs the cluster until it is quiescent. If that takes more than RestTicks, it returns the
 // reason.
 func (m *simulation) quiesce(ctx context.Context) (stuck *sim.Obstacle, err error) {
-	return m.within(ctx, RestTicks, func() bool { return m.cluster.Clients.Idle() && m.cluster.Obstacle() == nil })
+	return m.within(ctx, RestTicks, m.quiescent)
 }
+
+func (m *simulation) quiescent() bool { return m.cluster.Clients.Idle() && m.cluster.Obstacle() == nil }
 
 // finishAlone keeps the cluster running after the clients have stopped. It waits until the replicas
 // have answered the requests that clients abandoned, and finished their background work. It does
@@ -83,6 +85,20 @@ func (m *simulation) within(ctx context.Context, ticks int64, done func() bool) 
 	return cmp.Or(m.unfinished(), &sim.Obstacle{Check: "clients-not-finished", Text: "the clients have not finished their requests"}), nil
 }
 
+// withinPerPartition is like within for the final requests, with which one client visits the partitions in turn. Each
+// partition gets the given ticks. It also returns the most that one has taken.
+func (m *simulation) withinPerPartition(ctx context.Context, ticks int64, done func() bool) (longest int64, stuck *sim.Obstacle, err error) {
+	for finished := false; !finished && stuck == nil && err == nil; {
+		begun, p := m.cluster.Now(), m.script.visiting
+		stuck, err = m.within(ctx, ticks, func() bool {
+			finished = done()
+			return finished || m.script.visiting != p
+		})
+		longest = max(longest, ticksSince(begun, m.cluster))
+	}
+	return longest, stuck, err
+}
+
 // serve tests liveness by sending an append and a purge to every partition. In the designs that use
 // consensus, it first stops a minority of the machines permanently. It runs after the history and
 // the trace are complete, so they do not include these requests. Finally the replicas shut down.
@@ -98,7 +114,7 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacl
 	}
 	m.script.probe(c)
 	c.Clients.Resume()
-	stuck, err = m.within(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Clients.Idle() && c.Obstacle() == nil })
+	m.served, stuck, err = m.withinPerPartition(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Clients.Idle() && c.Obstacle() == nil })
 	if stuck == nil && err == nil {
 		c.Close()
 	}

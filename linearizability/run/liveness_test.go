@@ -115,3 +115,11 @@ func TestBoundsAreDocumented(t *testing.T) {
 	require.Contains(t, string(text), fmt.Sprintf("within %d ticks", RestTicks))
 	require.Contains(t, string(text), fmt.Sprintf("within %d ticks more", ServeTicks))
 }
+
+// The limits on the final requests apply to each partition, so the number of partitions cannot fail a run.
+func TestMostPartitionsServeInTime(t *testing.T) {
+	r := mustRun(t, Settings{Seed: 1, Partitions: 64, Ops: 50, Tune: "fsync-ms=20", NoTrace: true})
+	_, reason := r.FirstFailure()
+	require.Equal(t, "pass", r.Verdict.String(), reason)
+	require.Less(t, r.Served, int64(ServeTicks))
+}

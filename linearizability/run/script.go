@@ -20,6 +20,7 @@ type script struct {
 	timeouts    []int64 // timeout of each client's current operation
 	quiet       bool
 	reads       []*op.Request // remaining final reads or probes
+	visiting    op.Partition  // of the last of those that was sent
 	orders      []sim.Order   // remaining requests of the removal on full disks
 	outcome     sim.Outcome   // of the last call
 	appended    op.Position   // of the last acknowledged append
@@ -49,7 +50,7 @@ func (s *script) Next(client int, at int64) (sim.Order, bool) {
 			return sim.Order{}, false
 		}
 		r := s.reads[0]
-		s.reads = s.reads[1:]
+		s.reads, s.visiting = s.reads[1:], r.Partition
 		return sim.Order{Request: r}, true
 	}
 	c, ok := s.choose(client, at)
