@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/model/op"
@@ -111,6 +113,13 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacl
 			left[i]++
 		}
 		c.Faults.LeaveDown(left)
+	}
+	// ServeTicks allows for elections with the default timeout. A longer one gets the difference, for two rounds.
+	if extra := 2 * (s.tuning()["election-ticks"] - host.ElectionTicks); extra > 0 {
+		led := func() bool { return !slices.ContainsFunc(c.Live(), func(p int) bool { return c.Leader(p) == 0 }) }
+		if _, err := m.within(ctx, int64(extra), led); err != nil {
+			return nil, err
+		}
 	}
 	m.script.probe(c)
 	c.Clients.Resume()
