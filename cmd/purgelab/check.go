@@ -42,8 +42,11 @@ func newCheckCmd() *cobra.Command {
 effect at one instant between its call and its return, in an order in which the
 contract produces the recorded replies. Histories may come from 'purgelab run' or
 from a real broker. The contract is the one that --semantics selects, or else the
-one that the file declares, or else restart. Files may be compressed with
-gzip or zstd, and - reads standard input.
+one that the file declares, or else kafka if the file has Kafka's names. Files may be
+compressed with gzip or zstd, and - reads standard input.
+
+If the verdict depends on something that is not stated, such as the contract or the
+offset that a commit records, it is undecided, and the output names the flag to add.
 
 The output names the contract and the checker that decided. A pass says what it rests
 on and what was not checked; one that would rest on nothing is undecided.
@@ -137,18 +140,16 @@ type checkLine struct {
 	Checker    string               `json:"checker,omitempty"`
 	Contract   *history.Declaration `json:"contract"`
 	Evidence   *check.Evidence      `json:"evidence,omitempty"`
-	// AcceptedBy lists the contracts that accept a history that fails the default one.
+	// AcceptedBy lists the other contracts that accept a history that does not pass, and whose contract nobody has named.
 	AcceptedBy []string `json:"accepted_by,omitempty"`
 	// AcceptedWith lists the allowances of which any one makes a failing history pass.
 	AcceptedWith []string `json:"accepted_with,omitempty"`
 	// Readings says how synonyms of field names and other undefined forms were understood.
 	Readings []string `json:"readings,omitempty"`
-	// WithNextOffset is the verdict under --commits next-offset, if that differs and the history declares no convention.
+	// WithNextOffset is the verdict under --commits next-offset, if the history is undecided because the conventions disagree.
 	WithNextOffset string `json:"with_next_offset_commits,omitempty"`
 	verdict.Result
 	contract.Findings
-
-	defaultContract bool // neither the file nor a flag names the contract
 }
 
 // check checks one history, and prints the result to the writer text.
@@ -181,40 +182,24 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	if err == nil && f.certificate != "" {
 		err = writeCertificate(cmd, f.certificate, c, found.History, found.Partitions)
 	}
-	withNextOffset := ""
-	if err == nil && !f.declaresCommits(cmd, h) {
-		if other, differs := c.WithNextOffsetCommits(cmd.Context(), h, found); differs {
-			withNextOffset = other.String()
-		}
-	}
 	if err == nil && page != "" {
-		content := checkPage(h, c, found, replayCommand(cmd, paths))
-		if withNextOffset != "" {
-			content.Lead += " Note: " + commitsHint(withNextOffset) + "."
-		}
-		err = writeHTML(cmd, page, content)
+		err = writeHTML(cmd, page, checkPage(h, c, found, replayCommand(cmd, paths)))
 	}
 	if err != nil {
 		return nil, err
 	}
-	var acceptors []string
-	unchosen := h.Declared == nil && f.defersToFile(cmd)
-	if found.Total.Verdict == verdict.Fail && unchosen && jsonWanted(cmd) {
-		acceptors = c.Acceptors(cmd.Context(), h)
-	}
 	line := &checkLine{
 		File: h.Path, Partitions: found.Partitions, NotJudged: found.NotJudged, Checker: check.DecidedBy(found.Partitions),
-		Contract: c.Declaration(), Evidence: found.Evidence, AcceptedBy: acceptors, Result: found.Total, Findings: found.Findings,
-		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found), Readings: found.History.Readings, WithNextOffset: withNextOffset,
-		defaultContract: unchosen,
+		Contract: c.Declaration(), Evidence: found.Evidence, Result: found.Total, Findings: found.Findings,
+		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found), Readings: found.History.Readings,
+	}
+	if found.Total.Verdict != verdict.Pass && c.Assumed && jsonWanted(cmd) {
+		line.AcceptedBy = c.Acceptors(cmd.Context(), h)
+	}
+	if other, differs := c.WithNextOffsetCommits(cmd.Context(), h, found); differs {
+		line.WithNextOffset = other.String()
 	}
 	return line, printCheck(text, h, c, found, line)
-}
-
-// commitsHint words checkLine.WithNextOffset for a user.
-func commitsHint(other string) string {
-	return "this verdict reads a bookmark as the last offset read; if it is the next one, as in Kafka, the verdict is " + other +
-		": choose with --commits next-offset or --commits last-read"
 }
 
 func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report *contract.Report, line *checkLine) error {
@@ -225,9 +210,6 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	}
 	fmt.Fprintf(out, "%s: %s %s: %s in %s, %d of unknown outcome\n",
 		name, total.Verdict, total.Property, plural(checked, "operation"), plural(len(report.Partitions), "partition"), unknown)
-	if line.WithNextOffset != "" {
-		fmt.Fprintf(out, "  %s\n", commitsHint(line.WithNextOffset))
-	}
 	if replies == 0 && total.Verdict == verdict.Undecided {
 		fmt.Fprintln(out, "  the history contains no reply that can be checked; record outcomes and return times")
 	}
@@ -235,9 +217,7 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 		return err
 	}
 	fmt.Fprintf(out, "  contract: %s\n", c.Describe())
-	if line.defaultContract && total.Verdict != verdict.Pass {
-		fmt.Fprintf(out, "  that is only the default; name your broker's contract with --semantics: %s\n", strings.Join(contract.Names(), ", "))
-	} else if len(line.AcceptedWith) > 0 {
+	if len(line.AcceptedWith) > 0 {
 		fmt.Fprintf(out, "  %s\n", contract.AllowanceHint(line.AcceptedWith))
 	}
 	if report.Evidence != nil {
@@ -247,7 +227,7 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 		fmt.Fprintf(out, "  checker: %s\n", checker)
 	}
 	if n := report.LateErasures; n != nil {
-		fmt.Fprintf(out, "  late purges: %s erased by a purge that was acknowledged earlier; --max-purge-delay bounds the delay\n", plural(*n, "acknowledged send"))
+		fmt.Fprintf(out, "  late purges: %s erased by a purge that was acknowledged earlier\n", plural(*n, "acknowledged send"))
 	}
 	if report.Lost+report.Unseen > 0 {
 		fmt.Fprintf(out, "  acknowledged sends that no poll returned: %d lost, %d unseen\n", report.Lost, report.Unseen)

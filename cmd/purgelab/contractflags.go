@@ -38,7 +38,7 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age, ack_wait, unacked")
 	fs.StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
 		"maximum `delay` between the acknowledgement of a purge, or under kafka of a topic's deletion, and its effect: a number in the history's time unit, "+
-			"or a duration (for a deletion, a pass assumes at most "+contract.DefaultDeletionDelay+" by default)")
+			"or a duration (under iggy and kafka, a pass assumes at most "+contract.DefaultDeletionDelay+" by default)")
 	fs.StringVar(&f.timeUnit, "time-unit", "", "`unit` of the history's numeric times, which a duration such as age=5s needs: "+strings.Join(foreign.TimeUnits, ", "))
 	completeList(cmd, "time-unit", foreign.TimeUnits)
 }
@@ -84,6 +84,8 @@ func (f *contractFlags) contract(cmd *cobra.Command, h *contract.History) (contr
 			return contract.Contract{}, usageError("%s: the contract event: %w", h.Path, err)
 		}
 		d = *h.Declared
+	} else if h != nil && f.defersToFile(cmd) && h.IsKafkas() {
+		d.Semantics = "kafka"
 	}
 	if named, _ := contract.Find(d.Semantics); h != nil && h.Declared != nil && named.HasCommits() {
 		d.Commits = h.Declared.Commits // the convention belongs to the file, under any contract
@@ -115,10 +117,7 @@ func (f *contractFlags) contract(cmd *cobra.Command, h *contract.History) (contr
 	if err != nil {
 		return c, usageError("--allow: %w", err)
 	}
+	c.Assumed = h != nil && h.Declared == nil && f.defersToFile(cmd) && !h.IsKafkas()
+	c.Uncompacted = c.Limits.PerSubject == 0 && slices.ContainsFunc(f.limits, func(limit string) bool { return strings.HasPrefix(limit, "per_subject=") })
 	return c, nil
-}
-
-// declaresCommits reports whether a flag or the history says which offset its bookmarks hold.
-func (f *contractFlags) declaresCommits(cmd *cobra.Command, h *contract.History) bool {
-	return cmd.Flags().Changed("commits") || h.Declared != nil && h.Declared.Commits != ""
 }

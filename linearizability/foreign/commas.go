@@ -14,24 +14,40 @@ import (
 // readCommaLists returns the operations of a table with such cells read as lists, if the history shows that
 // they are: the payloads stay unique, and fewer polls return one that nobody appended.
 func (r *Reader) readCommaLists(ops []operation.Op) []operation.Op {
+	split := withCommaLists(ops)
+	if split == nil {
+		return ops
+	}
+	before, _ := pollsOfUnknown(ops)
+	after, unique := pollsOfUnknown(split)
+	if unique && after < before {
+		r.notes.commas = "cells with commas or brackets as lists, because their items occur elsewhere as payloads"
+		return split
+	}
+	r.notes.commas = "a cell with commas or brackets as one payload"
+	if unique && after == before {
+		r.ambiguities = append(r.ambiguities, Ambiguity{
+			Taken: "if a cell with commas or brackets is one payload", Otherwise: "if it is a list",
+			Remedy: "separate the items of a list by semicolons, or record such payloads as JSON lines", Reread: withCommaLists,
+		})
+	}
+	return ops
+}
+
+// withCommaLists returns a copy of ops with such cells read as lists, or nil if there are none.
+func withCommaLists(ops []operation.Op) []operation.Op {
 	if !slices.ContainsFunc(ops, func(o operation.Op) bool {
 		payloads, records := o.Ask.Payloads, o.Answer.Records
 		return len(payloads) == 1 && mayBeList(payloads[0]) || len(records) == 1 && mayBeList(records[0].Payload)
 	}) {
-		return ops
+		return nil
 	}
 	split := slices.Clone(ops)
 	for i := range split {
 		splitCommas(&split[i])
 	}
 	splitOpaqueRecords(split)
-	before, _ := pollsOfUnknown(ops)
-	if after, unique := pollsOfUnknown(split); unique && after < before {
-		r.notes.commas = "cells with commas or brackets as lists, because their items occur elsewhere as payloads"
-		return split
-	}
-	r.notes.commas = "a cell with commas or brackets as one payload; separate the items of a list by semicolons"
-	return ops
+	return split
 }
 
 func mayBeList(text op.Payload) bool {

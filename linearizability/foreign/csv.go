@@ -187,10 +187,12 @@ func (t *table) readLine() error {
 		return nil
 	case cells[t.process].Text == nemesis && (!isFunction(cells[t.f].Text) || jsonl.IsNemesisEvent(strings.ToLower(cells[t.f].Text))):
 		return t.nemesisRow(cells)
-	case t.rows.unended:
-		t.notes.count(unendedRows)
 	}
-	return t.readOperation(cells)
+	err := t.readOperation(cells)
+	if err == nil && t.rows.unended {
+		t.noteUnendedRow()
+	}
+	return err
 }
 
 func namesColumn(cell form.Value, column string) bool {

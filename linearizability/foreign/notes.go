@@ -19,7 +19,6 @@ var (
 	titleRows       = Note{"title rows", "%d skipped above the header"}
 	repeatedHeaders = Note{"repeated headers", "%d skipped"}
 	commentedRows   = Note{"commented-out rows", "%d skipped"}
-	unendedRows     = Note{"last rows without a newline", "%d taken as complete; a cut-off last cell cannot be detected"}
 	nemesisRows     = Note{"nemesis rows", "%d skipped"}
 	unusedAnswers   = Note{"answers of info and fail operations", "%d ignored"}
 	unorderedCalls  = Note{"order within a process", "a call at the time of its process's previous return overlaps that operation (%d of them)"}
@@ -92,7 +91,7 @@ func (n *notes) readings() (out []string) {
 		out = append(out, "the fields "+n.joined+" together as the name of a log")
 	}
 	if n.recordKeys {
-		out = append(out, "the field key of a Produce as the record's key; a compacted topic needs --limits per_subject=1")
+		out = append(out, "the field key of a Produce as the record's key")
 	}
 	return out
 }

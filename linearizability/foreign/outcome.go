@@ -30,6 +30,7 @@ func (r *Reader) noteKafkaWords(v *fields.Values, line, column int) {
 	if v.KafkaNumber {
 		r.restrict(operation.Kafka, line, column, "code: a number is an error code of Kafka, and needs --semantics kafka; otherwise give the code's name")
 	}
+	r.kafkaNames = r.kafkaNames || v.KafkaName
 	if v.RecordKey {
 		r.notes.recordKeys = true
 	}

@@ -40,6 +40,9 @@ type Recording struct {
 	Declared     *history.Declaration
 	Availability Availability
 	Restrictions []Restriction
+	Ambiguities  []Ambiguity
+	// KafkaNames is set if a request has a name that only Kafka uses, and RecordKeys if a Produce has a key.
+	KafkaNames, RecordKeys bool
 }
 
 // Reader reads one history from one file, or from one file per client. Add parses
@@ -64,6 +67,8 @@ type Reader struct {
 	loggedErrors []loggedError
 	timeouts     []timeout
 	restrictions []Restriction
+	ambiguities  []Ambiguity
+	kafkaNames   bool
 
 	decoder    fields.Decoder
 	marks      blocks[mark]
@@ -166,6 +171,7 @@ func (r *Reader) Finish() (*Recording, error) {
 	}
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
 	out.Availability, out.Readings, out.Restrictions = r.availability(), r.notes.readings(), r.restrictions
+	out.Ambiguities, out.KafkaNames, out.RecordKeys = r.ambiguities, r.kafkaNames, r.notes.recordKeys
 	if slices.ContainsFunc(out.Ops, func(o operation.Op) bool { return o.Ask.NextOffset }) {
 		out.Readings = append(out.Readings, "the offsets of OffsetCommit and OffsetFetch as the next offset to read")
 	}

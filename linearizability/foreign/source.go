@@ -130,6 +130,33 @@ func (s *Source) instantBefore(t stamp) int64 {
 // TimeUnits lists the units that numeric times may have.
 var TimeUnits = []string{"ns", "us", "ms", "s"}
 
+// CoarsestUnit returns the coarsest unit that the numeric times of ops can have, if no clock has run for 200 years and
+// most replies come within the timeout. Unix milliseconds, for example, cannot be seconds.
+func (s *Source) CoarsestUnit(ops []operation.Op, timeout time.Duration) string {
+	const oldestClock = 200 * 365 * 24 * time.Hour
+	var latest int64
+	latencies := []float64{0}
+	for i := range ops {
+		o := &ops[i]
+		latest = max(latest, o.Call)
+		if o.HasAnswer() {
+			elapsed, _ := s.Elapsed(o.Call, o.Return)
+			latencies = append(latencies, elapsed)
+		}
+	}
+	if s.hasTime(latest) {
+		latest = s.times[latest-1].whole
+	}
+	slices.Sort(latencies)
+	median := latencies[(len(latencies)-1)/2]
+	for _, unit := range slices.Backward(TimeUnits) {
+		if tick, _ := time.ParseDuration("1" + unit); latest <= int64(oldestClock/tick) && median <= float64(timeout/tick) {
+			return unit
+		}
+	}
+	return TimeUnits[0]
+}
+
 // parseDelay converts a number or a duration to the unit of the history's times.
 func (s *Source) parseDelay(by, unit string) (stamp, error) {
 	iso := s.clock.kind == zonedTime || s.clock.kind == localTime

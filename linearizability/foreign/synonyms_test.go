@@ -138,6 +138,6 @@ func TestCommaLists(t *testing.T) {
 	for _, text := range []string{table("a,b", "c", "0", "a,b"), table("a", "b", "0", "a,x"), table("k,1", "k,2", "0", "k,2,1")} {
 		r := record(t, text)
 		require.Len(t, r.Ops[2].Answer.Records, 1, text)
-		require.Contains(t, r.Readings[0], "as one payload; separate the items of a list by semicolons")
+		require.Contains(t, r.Readings[0], "as one payload")
 	}
 }

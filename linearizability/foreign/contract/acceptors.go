@@ -54,35 +54,12 @@ func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *
 }
 
 // WithNextOffsetCommits returns the verdict that a history gets if its bookmarks hold the next offset to read, and reports
-// whether a short search finds that it differs from that of the report. The report is that of Judge for h. Iggy and
-// purgelab's replicas define their bookmarks, so no other verdict is sought for them.
-func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report *Report) (other verdict.Verdict, differs bool) {
-	next := *c
-	next.NextOffsetCommits = true
-	ambiguous := func(o operation.Op) bool {
-		return (o.F == operation.StoreBookmark || o.F == operation.GetBookmark) && !o.Ask.NextOffset
-	}
-	rules, ops, err := next.prepare(h)
-	if err != nil || c.NextOffsetCommits || c.id == operation.Iggy || rules.Protocol || !slices.ContainsFunc(ops, ambiguous) {
+// whether the report is undecided because the other convention gives another. The report is that of Judge for the history.
+func (c *Contract) WithNextOffsetCommits(_ context.Context, _ *History, report *Report) (other verdict.Verdict, differs bool) {
+	if report.Resolved().withNextOffset == nil {
 		return other, false
 	}
-	if report.Total.Verdict != verdict.Pass && next.passes(ctx, h, report.Resolved().Partitions) {
-		return verdict.Pass, true
-	}
-	h, err = next.resolveBriefly(ctx, h, false)
-	if err != nil || report.Total.Verdict == verdict.Fail {
-		return verdict.Fail, false
-	}
-	topology := newTopology(h, h.Operations())
-	return verdict.Fail, slices.ContainsFunc(operation.ByPartition(h.Operations()), func(part []operation.Op) bool {
-		return slices.ContainsFunc(part, ambiguous) && linearize.Refutes(ctx, topology.prepare(rules, part))
-	})
-}
-
-func (c *Contract) resolveBriefly(ctx context.Context, h *History, passOnly bool) (*History, error) {
-	ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
-	defer cancel()
-	return c.resolve(ctx, h, passOnly)
+	return *report.Resolved().withNextOffset, true
 }
 
 // AllowanceHint words the result of AcceptingAllowances for a user.
@@ -93,7 +70,9 @@ func AllowanceHint(names []string) string {
 // passes reports whether the history passes. The results, if any, are those of its partitions under a
 // stricter contract. Their excerpts are tried first, because they refute most contracts at once.
 func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Result) bool {
-	h, err := c.resolveBriefly(ctx, h, true)
+	brief, cancel := context.WithTimeout(ctx, acceptorTimeout)
+	defer cancel()
+	h, err := c.resolve(brief, h, true)
 	if err != nil {
 		return false
 	}

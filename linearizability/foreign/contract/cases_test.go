@@ -2,6 +2,7 @@ package contract
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -39,6 +40,7 @@ func TestCases(t *testing.T) {
 			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)
 			h, err := Load(foreign.Auto, "testdata/cases/"+row[0])
 			require.NoError(t, err)
+			c.TimeUnit = cmp.Or(h.TimeUnit(), "us")
 			rep, err := c.Judge(t.Context(), h, Options{})
 			require.NoError(t, err)
 			r := rep.Partitions[max(0, slices.IndexFunc(rep.Partitions, func(r check.Result) bool { return r.Verdict == verdict.Fail }))]

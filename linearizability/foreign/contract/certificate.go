@@ -51,6 +51,19 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 // number of entries in the certificate. An invalid certificate leaves the history undecided,
 // because another order may be valid.
 func (c *Contract) VerifyCertificate(ctx context.Context, h *History, from io.Reader) (verdict.Result, int, error) {
+	r, count, err := c.verifyAsRead(ctx, h, from)
+	if r.Verdict != verdict.Pass || !c.doubtsPass(h) {
+		return r, count, err
+	}
+	// An order proves a pass under one reading only.
+	report, err := c.Judge(ctx, h, Options{})
+	if err == nil && report.Total.Verdict != verdict.Pass {
+		r = verdict.Result{Property: check.Property, Reason: report.Total.Reason}
+	}
+	return r, count, err
+}
+
+func (c *Contract) verifyAsRead(ctx context.Context, h *History, from io.Reader) (verdict.Result, int, error) {
 	r := verdict.Result{Property: check.Property}
 	resolved, err := c.Resolve(ctx, h)
 	if err != nil {

@@ -18,12 +18,17 @@ type Contract struct {
 	Says    string // what a purge does under this contract, in one line
 	Options []Option
 
-	// NextOffsetCommits says that the history records a bookmark as Kafka does: as the next
-	// offset to read, not the last one read.
-	NextOffsetCommits bool
+	// Assumed says that nobody has named the contract. A verdict must then hold under every contract that fits the history.
+	Assumed bool
+	// NextOffsetCommits says that the history records a bookmark as Kafka does, as the next offset to read, and
+	// LastReadCommits that it records the last one read. If neither is set and the history declares none, a verdict
+	// must hold under both conventions.
+	NextOffsetCommits, LastReadCommits bool
+	// Uncompacted says that a topic whose records have keys is not compacted.
+	Uncompacted bool
 	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge, or under kafka the deletion of a topic,
-	// may apply: a number in the history's time unit, or a duration. Empty: no bound for a purge, and
-	// DefaultDeletionDelay for a deletion.
+	// may apply: a number in the history's time unit, or a duration. Empty: DefaultDeletionDelay under iggy and kafka,
+	// and no bound for the allowance accepted-purges.
 	MaxPurgeDelay string
 	// DeliveryLimit is the queue's limit under the allowance delivery-limit; nil selects
 	// DefaultDeliveryLimit.
@@ -40,16 +45,19 @@ type Contract struct {
 	deletion lifecycle.Behaviour
 	strict   bool            // it is the contract of docs/contract.md
 	limited  bool            // it defines the Limits that remove messages
-	allowed  map[string]bool // the allowances in force, by name
+	needs    []Option        // the allowances that its broker always needs
+	allowed  map[string]bool // the other allowances in force, by name
+	// unboundedDelay lifts DefaultDeletionDelay from a purge.
+	unboundedDelay bool
 }
 
 // DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it
 // may drop the message.
 const DefaultDeliveryLimit = 20
 
-// DefaultDeletionDelay is the longest delay of a topic's deletion that a pass assumes, if the unit of the history's times
-// is known. It is the default of request.timeout.ms, after which Kafka's clients give up on a broker. No broker promises
-// it, so a longer delay leaves the history undecided.
+// DefaultDeletionDelay is the longest delay that a pass assumes, of the deletion of a Kafka topic or of an Iggy purge. It is
+// the default of request.timeout.ms, after which Kafka's clients give up on a broker. No broker promises it, so a longer
+// delay leaves the history undecided.
 const DefaultDeletionDelay = "30s"
 
 // Option names one guarantee of a contract that a user can waive with --allow, to check a broker
@@ -99,6 +107,7 @@ var Contracts = named([]Contract{
 		Says:    "messages up to a sampled end are removed, or those selected by subject, sequence or keep",
 		Options: []Option{shortPolls, staleReads, redelivery, lagging, retention},
 		base:    broker.Rules{Kind: broker.Stream},
+		needs:   []Option{lagging},
 		limited: true,
 	},
 	{
@@ -200,7 +209,7 @@ func (c Contract) Weaken(names []string) (Contract, error) {
 	return c, nil
 }
 
-func (c *Contract) allows(o Option) bool { return c.allowed[o.Name] }
+func (c *Contract) allows(o Option) bool { return c.allowed[o.Name] || slices.Contains(c.needs, o) }
 
 // allowances lists the guarantees that this contract currently waives.
 func (c *Contract) allowances() []broker.Allowance {

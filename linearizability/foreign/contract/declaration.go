@@ -26,7 +26,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 		return c, fmt.Errorf("commits %q: expected %s or %s", commits, LastRead, NextOffset)
 	}
 	c.NextOffsetCommits, c.MaxPurgeDelay, c.Limits = d.Commits == NextOffset, d.MaxPurgeDelay, d.Limits
-	c.TimeUnit = d.TimeUnit
+	c.LastReadCommits, c.TimeUnit = d.Commits == LastRead, d.TimeUnit
 	if d.DeliveryLimit != nil {
 		c.DeliveryLimit = new(int(*d.DeliveryLimit))
 	}
@@ -40,13 +40,24 @@ func (c *Contract) Declaration() *history.Declaration {
 	for _, a := range c.allowances() {
 		d.Allow = append(d.Allow, string(a))
 	}
-	if c.NextOffsetCommits {
-		d.Commits = NextOffset
-	}
+	d.Commits = c.commits(&History{})
 	if c.DeliveryLimit != nil {
 		d.DeliveryLimit = new(uint32(*c.DeliveryLimit))
 	}
 	return d
+}
+
+// commits returns the convention of the bookmarks of h, or "" if neither the contract nor the history states one.
+func (c *Contract) commits(h *History) string {
+	switch {
+	case c.NextOffsetCommits:
+		return NextOffset
+	case c.LastReadCommits:
+		return LastRead
+	case h.Declared != nil && c.HasCommits(): // the convention belongs to the file, under any contract
+		return h.Declared.Commits
+	}
+	return ""
 }
 
 // Describe returns the contract's name with its waived guarantees and its settings.
@@ -55,7 +66,7 @@ func (c *Contract) Describe() string {
 	if d.Allow != nil {
 		parts = append(parts, "allowing "+strings.Join(d.Allow, ", "))
 	}
-	if d.Commits != "" {
+	if d.Commits == NextOffset {
 		parts = append(parts, "with "+d.Commits+" commits")
 	}
 	if d.MaxPurgeDelay != "" {

@@ -99,7 +99,7 @@ func (h *History) wordProblem(p *lifecycle.Problem) string {
 	case lifecycle.DoubtfulLoss:
 		return fmt.Sprintf("%s was acknowledged after %s, and either reached the deleted topic or was lost; %s", reply, h.quote(cmp.Or(p.Creation, p.Deletion)), remedy)
 	case lifecycle.LongDelay:
-		return fmt.Sprintf("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s, or set --max-purge-delay",
+		return fmt.Sprintf("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s, or set --max-purge-delay or --time-unit",
 			reply, h.quote(p.Deletion), remedy)
 	case lifecycle.StuckConsumer:
 		return fmt.Sprintf("the last poll of a consumer, %s, is empty and at a position from before %s, so the consumer may be stuck; "+
@@ -144,8 +144,8 @@ func (h *History) readingsOfLives() (readings []string) {
 	return readings
 }
 
-// readingOfDelay states the longest delay of a deletion that the check has assumed, and whether that was bounded.
-func (c *Contract) readingOfDelay(h *History, bounded bool) []string {
+// readingOfDelay states the longest delay of a deletion that the check has assumed.
+func (c *Contract) readingOfDelay(h *History) []string {
 	longest, unit, assumed := 0.0, cmp.Or(c.TimeUnit, h.TimeUnit()), false
 	for _, life := range h.lives {
 		if life.Next == nil || life.Next.F != operation.DeleteTopic {
@@ -166,8 +166,8 @@ func (c *Contract) readingOfDelay(h *History, bounded bool) []string {
 		return nil
 	case longest == 0:
 		return []string{text}
-	case !bounded:
-		return []string{text + " in the history's unit of time; no bound applies without --time-unit or --max-purge-delay"}
+	case unit == "" && c.MaxPurgeDelay == "":
+		return []string{text + " in the history's unit of time"}
 	}
 	return []string{fmt.Sprintf("%s%s; --max-purge-delay is %s", text, unit, cmp.Or(c.MaxPurgeDelay, DefaultDeletionDelay))}
 }

@@ -123,7 +123,7 @@ func TestDeletionDelayIsBounded(t *testing.T) {
 		want        verdict.Verdict
 		reading     string
 	}{
-		{"", "", verdict.Pass, "as 60 in the history's unit of time; no bound applies"},
+		{"", "", verdict.Undecided, ""},
 		{"ms", "", verdict.Pass, "as 60ms; --max-purge-delay is 30s"},
 		{"s", "", verdict.Undecided, ""},
 		{"s", "1m", verdict.Pass, "as 60s; --max-purge-delay is 1m"},

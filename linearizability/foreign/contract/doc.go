@@ -5,6 +5,9 @@
 // changing one of those rules. All contracts use the same checkers. If a history does not record
 // the data needed to check a promise, the report lists that promise as not checked.
 //
+// A contract includes the allowances that its broker always needs. Where neither it nor the history
+// states something on which the verdict depends, Judge tries each reading (questions.go).
+//
 // A rule or an allowance must rest on the broker's source or documentation. The sections below
 // give the rules, and name in parentheses the functions from which they come.
 //
@@ -74,8 +77,7 @@
 // Its allowances come from PollPlan::execute (short-polls), submit_auto_commit (stale-reads, because
 // backups serve polls) and clean_expired_segments (retention).
 //
-// Record DeleteSegments as a delete-records whose reply has no position. A late purge can explain any
-// loss of the whole log, so bound it with settled events or --max-purge-delay. Not modelled:
+// Record DeleteSegments as a delete-records whose reply has no position. Not modelled:
 // consumer groups, a consumer offset that holds up DeleteSegments.
 //
 // # NATS JetStream

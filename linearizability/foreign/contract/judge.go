@@ -40,6 +40,8 @@ type Report struct {
 	History *History `json:"-"`
 
 	resolved *Report
+	// withNextOffset is the verdict under NextOffsetCommits, if the conventions disagree.
+	withNextOffset *verdict.Verdict
 }
 
 // Resolved returns the report for the result of Contract.Resolve, in which each life of a deleted topic is a partition.
@@ -73,16 +75,32 @@ func Check(ctx context.Context, history io.Reader, semantics string, allowances 
 	if err != nil {
 		return nil, err
 	}
-	if h, err = c.Resolve(ctx, h); err != nil {
+	report, err := c.Judge(ctx, h, Options{})
+	if err != nil {
 		return nil, err
 	}
-	return c.Judge(ctx, h, Options{})
+	return report.Resolved(), nil
 }
 
 // Judge checks a history against the contract. It returns a *foreign.Error if the contract cannot
 // apply to an operation, and another error if an HTML timeline could not be written.
 // The report has one result for each partition of h, and its indexes refer to the operations of h.
+//
+// If the verdict depends on something that neither the contract nor the history states, such as the
+// convention of commits, it is undecided.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {
+	report, err := c.decide(ctx, h, o)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range report.Resolved().Partitions {
+		err = errors.Join(err, linearize.WritePage(o.HTML, r.Partition, &r.Result))
+	}
+	return report, err
+}
+
+// judgeAsRead checks a history that leaves no question open.
+func (c *Contract) judgeAsRead(ctx context.Context, h *History, o Options) (*Report, error) {
 	limited, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	resolved, err := c.Resolve(limited, h)
@@ -126,15 +144,13 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	}
 	rep.NotJudged = append(withoutViolated(c.missing(recorded, h.Excerpt), rep.Partitions), unserved...)
 	for i := range rep.Partitions {
-		r := &rep.Partitions[i]
-		h.label(r)
-		err = errors.Join(err, linearize.WritePage(o.HTML, r.Partition, &r.Result))
+		h.label(&rep.Partitions[i])
 	}
 	if rep.Total = check.Total(rep.Partitions); rep.Total.Verdict == verdict.Pass {
 		rep.Evidence = check.TotalEvidence(rep.Partitions)
 	}
 	rep.NotJudged = append(append(rep.NotJudged, c.given()...), h.Notes...)
-	return rep, err
+	return rep, nil
 }
 
 func (f *Findings) add(p *problem.Partition, order *search.Order) {

@@ -95,23 +95,6 @@ func TestWrittenOffsetCommitKeepsItsMeaning(t *testing.T) {
 	require.True(t, loadText(t, text.String()).Foreign[0].Ask.NextOffset)
 }
 
-func TestVerdictUnderTheOtherConventionOfCommits(t *testing.T) {
-	const read = "append payloads=a;b;c position=0\npoll strategy=first records=0=a;1=b;2=c\n"
-	for script, want := range map[string]string{
-		"store-bookmark key=g at=1\npoll key=g records=1=b":        "pass",
-		"store-bookmark key=g at=1\npoll key=g records=2=c":        "fail",
-		"store-bookmark key=g at=1\npoll key=g records=0=a":        "",
-		"store-bookmark key=g at=1\nget-bookmark key=g position=1": "",
-		"OffsetCommit key=g at=1\npoll key=g records=2=c":          "",
-	} {
-		c, h, got := find(t, "kafka"), loadScript(t, read+script), ""
-		if other, differs := c.WithNextOffsetCommits(t.Context(), h, reportOf(t, c, h)); differs {
-			got = other.String()
-		}
-		require.Equal(t, want, got, script)
-	}
-}
-
 // The message expires 2,000 units of time after its append, and is missing from then on.
 func TestDurationsNeedOnlyTheUnitOfTheTimes(t *testing.T) {
 	const script = "append payloads=a position=1\npoll strategy=first max=1 records=1=a\npoll strategy=first max=1 call=2010 return=2011"

@@ -23,7 +23,7 @@ func (n NotJudged) String() string { return n.Promise + ": " + n.Why }
 func (c *Contract) given() []NotJudged {
 	var out []NotJudged
 	for _, o := range c.Options {
-		if c.allows(o) {
+		if c.allowed[o.Name] {
 			out = append(out, NotJudged{o.Name, "allowed: " + o.Says})
 		}
 	}

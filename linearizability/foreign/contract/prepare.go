@@ -77,7 +77,7 @@ func (c *Contract) Validate(h *History) error {
 // guarantees that the user waived, and with settings such as retention limits.
 func (c *Contract) rules(h *History) (broker.Rules, error) {
 	r := c.weakenedRules()
-	r.NextOffsetCommits, r.DeliveryLimit = c.NextOffsetCommits, *cmp.Or(c.DeliveryLimit, new(DefaultDeliveryLimit))
+	r.NextOffsetCommits, r.DeliveryLimit = c.commits(h) == NextOffset, *cmp.Or(c.DeliveryLimit, new(DefaultDeliveryLimit))
 	r.ReadsEverything = h.Format == foreign.Jepsen
 	var err error
 	switch {
@@ -101,13 +101,16 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 	return r, err
 }
 
-// deletionDeadline returns lifecycle.History.Deadline. It is nil if the default applies, and the unit of time is unknown.
+// deletionDeadline returns lifecycle.History.Deadline. It is nil if the default applies, and the history has no times.
 func (c *Contract) deletionDeadline(h *History) (func(instant int64) int64, error) {
-	deadline, err := c.after(h, "--max-purge-delay", cmp.Or(c.MaxPurgeDelay, DefaultDeletionDelay))
-	if !c.deletion.Lags || c.MaxPurgeDelay == "" && err != nil {
+	switch {
+	case !c.deletion.Lags:
 		return nil, nil
+	case c.MaxPurgeDelay != "":
+		return c.after(h, "--max-purge-delay", c.MaxPurgeDelay)
 	}
-	return deadline, err
+	deadline, _ := h.source.After(DefaultDeletionDelay, c.unitOfDefaultDelay(h))
+	return deadline, nil
 }
 
 // after returns a function that adds the value of a setting to a logical time; see foreign.Source.After.

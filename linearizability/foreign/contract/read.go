@@ -30,6 +30,9 @@ type History struct {
 
 	source       foreign.Source
 	restrictions []foreign.Restriction
+	ambiguities  []foreign.Ambiguity
+	// kafkaNames and recordKeys are the fields of foreign.Recording.
+	kafkaNames, recordKeys bool
 	// resolved marks a result of Contract.Resolve. lives holds its partitions that are a life of a topic, and lifeNames
 	// the names of those that follow a deletion.
 	resolved  bool
@@ -63,7 +66,8 @@ func LoadStream(name string, in io.Reader) (*History, error) {
 
 func newHistory(path string, r *foreign.Recording) *History {
 	h := &History{Path: path, Format: r.Format, Foreign: r.Ops, Declared: r.Declared, Availability: r.Availability, source: r.Source}
-	h.Readings, h.restrictions = r.Readings, r.Restrictions
+	h.Readings, h.restrictions, h.ambiguities = r.Readings, r.Restrictions, r.Ambiguities
+	h.kafkaNames, h.recordKeys = r.KafkaNames, r.RecordKeys
 	if r.Declared != nil {
 		h.Excerpt = broker.Excerpt(r.Declared.Excerpt)
 	}
@@ -72,6 +76,9 @@ func newHistory(path string, r *foreign.Recording) *History {
 	}
 	return h
 }
+
+// IsKafkas reports whether the history has the names of Kafka's requests, or is that of Jepsen's kafka workload.
+func (h *History) IsKafkas() bool { return h.kafkaNames || h.Format == foreign.Jepsen }
 
 // Len returns the number of operations.
 func (h *History) Len() int { return len(h.Foreign) }

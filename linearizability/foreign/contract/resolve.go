@@ -46,7 +46,7 @@ func (c *Contract) resolve(ctx context.Context, h *History, passOnly bool) (*His
 		return nil, &foreign.Error{File: file, Line: line, Column: deletion.Column, Err: err}
 	case len(lives) > 0:
 		out.separate(lives)
-		out.Readings = slices.Concat(out.Readings, out.readingsOfLives(), c.readingOfDelay(&out, deadline != nil))
+		out.Readings = slices.Concat(out.Readings, out.readingsOfLives(), c.readingOfDelay(&out))
 	case len(out.Foreign) == len(ops):
 		return h, nil
 	}

@@ -34,6 +34,9 @@ type Values struct {
 	// RecordKey is set if the field key of a Produce was read as its subject.
 	RecordKey bool
 
+	// KafkaName is set if the request's name is Kafka's, and no other spelling of that of the format.
+	KafkaName bool
+
 	kafkaRequest bool       // the request has Kafka's name
 	kafkaError   KafkaError // see Failure
 	thrown       bool       // a client has thrown kafkaError as an exception

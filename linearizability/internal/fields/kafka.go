@@ -42,6 +42,7 @@ func (d *Decoder) Function(f *form.Value, functions []string, v *Values) (int, e
 	if i < 0 && d.Renamed != nil {
 		i = slices.Index(functions, KafkaRequest(f.Text))
 		v.kafkaRequest = i >= 0
+		v.KafkaName = v.kafkaRequest && squeeze(f.Text) != squeeze(functions[i])
 	}
 	if i < 0 {
 		var err error
