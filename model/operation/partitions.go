@@ -10,12 +10,16 @@ import (
 // ByPartition groups operations by partition, in ascending order. If all are of one partition, its
 // group is ops itself.
 func ByPartition(ops []Op) [][]Op {
+	mixed := false
+	for i := 1; i < len(ops) && !mixed; i++ {
+		mixed = ops[i].Partition != ops[0].Partition
+	}
+	if len(ops) > 0 && !mixed {
+		return [][]Op{ops}
+	}
 	counts := map[op.Partition]int{}
 	for i := range ops {
 		counts[ops[i].Partition]++
-	}
-	if len(counts) == 1 {
-		return [][]Op{ops}
 	}
 	var groups [][]Op
 	index := map[op.Partition]int{}

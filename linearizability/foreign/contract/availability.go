@@ -63,8 +63,9 @@ type finding struct {
 
 // worstFinding returns the first finding with the worst verdict, or nil.
 func (x *progress) worstFinding() (worst *finding) {
+	streaks := x.streaks()
 	for of := range scopes {
-		for _, s := range x.streaks(of) {
+		for _, s := range streaks[of] {
 			for n := range availabilityRules {
 				r := &availabilityRules[n]
 				if !slices.Contains(r.scopes, of) || worst != nil && verdict.Worst(worst.rule.verdict, r.verdict) == worst.rule.verdict {

@@ -38,8 +38,9 @@ func newProgress(t *topology, p *problem.Partition, part []operation.Op) *progre
 	if x.life != nil {
 		x.ops = slices.Clone(x.life.Requests)
 	} else {
+		x.ops = make([]*operation.Op, len(part))
 		for i := range part {
-			x.ops = append(x.ops, &part[i])
+			x.ops[i] = &part[i]
 		}
 	}
 	x.ops = slices.DeleteFunc(x.ops, func(o *operation.Op) bool { return o.Ask.OfPoll })

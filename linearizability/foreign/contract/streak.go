@@ -4,10 +4,13 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/cespare/xxhash/v2"
+
 	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/search"
 )
 
 // scope says which requests of a partition a streak follows.
@@ -92,46 +95,107 @@ func (s scope) follows(o *operation.Op) bool {
 	return true
 }
 
-// streaks returns the streaks of one scope, in the order of their first failures.
-func (x *progress) streaks(of scope) (all []*streak) {
-	fails := func(o *operation.Op) bool { return !x.served(o) || of == ofOffset && x.mayWithhold(o) }
-	servedUntil := map[group]int64{} // has only the groups with a failure, which are few
-	for _, o := range x.ops {
-		if of.follows(o) && fails(o) {
-			servedUntil[x.groupOf(of, o)] = 0
+// digest spreads the groups over a map. Hashing a whole group for each request took a twentieth of a check.
+func (g *group) digest() uint64 {
+	h := xxhash.Sum64String(g.key) ^ xxhash.Sum64String(string(g.payload))<<1
+	if g.at.Opaque() {
+		h += xxhash.Sum64String(g.at.String())
+	}
+	return h + search.Mix(uint64(g.sender)+uint64(g.time), uint64(g.at.Offset)+uint64(g.at.Generation)<<32+uint64(len(g.f))<<56)
+}
+
+// tally follows the requests of a group that has a failure.
+type tally struct {
+	group
+	servedUntil int64
+	current     *streak // nil after a success
+}
+
+// tallies holds tallies by the digests of their groups.
+type tallies map[uint64][]*tally
+
+func (all tallies) find(g *group) *tally {
+	for _, t := range all[g.digest()] {
+		if t.group == *g {
+			return t
 		}
 	}
-	if len(servedUntil) == 0 {
-		return nil
+	return nil
+}
+
+// fails reports whether o counts as failed in a scope.
+func (x *progress) fails(of scope, o *operation.Op) bool {
+	return !x.served(o) || of == ofOffset && x.mayWithhold(o)
+}
+
+// failingGroups returns a tally for each group with a failure. Those are few.
+func (x *progress) failingGroups() (failing [scopes]tallies) {
+	for of := range scopes {
+		failing[of] = tallies{}
 	}
-	current, successes := map[group]*streak{}, map[string]*operation.Op{}
 	for _, o := range x.ops {
-		if !x.mustServe(o) || !of.follows(o) {
+		if !x.fails(ofOffset, o) { // nor in any other scope
 			continue
 		}
-		g := x.groupOf(of, o)
-		switch until, hasFailure := servedUntil[g]; {
-		case !hasFailure:
-		case !fails(o):
-			servedUntil[g] = max(until, x.end(o))
-			delete(current, g)
-		case o.Call <= until && x.end(o) != operation.Never: // that success may be the later of the two
-		case current[g] != nil:
-			current[g].failures = append(current[g].failures, o)
-		default:
-			current[g] = &streak{scope: of, failures: []*operation.Op{o}, success: successes[o.F]}
-			all = append(all, current[g])
-		}
-		if o.HasAnswer() && o.Answer.Code == op.OK {
-			successes[o.F] = o
+		for of := range scopes {
+			if !of.follows(o) || !x.fails(of, o) {
+				continue
+			}
+			if g := x.groupOf(of, o); failing[of].find(&g) == nil {
+				failing[of][g.digest()] = append(failing[of][g.digest()], &tally{group: g})
+			}
 		}
 	}
-	for _, s := range current {
-		s.lasts, s.final = true, without(s.failures, x.mayLackTopic)
+	return failing
+}
+
+// streaks returns the streaks of each scope, in the order of their first failures.
+func (x *progress) streaks() (all [scopes][]*streak) {
+	failing, successes := x.failingGroups(), map[string]*[scopes]*operation.Op{}
+	for _, o := range x.ops {
+		if !x.mustServe(o) {
+			continue
+		}
+		success := successes[o.F]
+		if success == nil {
+			success = new([scopes]*operation.Op)
+			successes[o.F] = success
+		}
+		for of := range scopes {
+			if !of.follows(o) {
+				continue
+			}
+			g := x.groupOf(of, o)
+			switch t := failing[of].find(&g); {
+			case t == nil:
+			case !x.fails(of, o):
+				if t.current != nil {
+					t.current.lasts = false
+				}
+				t.servedUntil, t.current = max(t.servedUntil, x.end(o)), nil
+			case o.Call <= t.servedUntil && x.end(o) != operation.Never: // that success may be the later of the two
+			case t.current != nil:
+				t.current.failures = append(t.current.failures, o)
+			default:
+				t.current = &streak{scope: of, failures: []*operation.Op{o}, success: success[of], lasts: true}
+				all[of] = append(all[of], t.current)
+			}
+			if o.HasAnswer() && o.Answer.Code == op.OK {
+				success[of] = o
+			}
+		}
 	}
-	return slices.DeleteFunc(all, func(s *streak) bool { // Kafka refuses deletions in a topic that is only compacted
-		return s.success == nil && s.failures[0].Removes() && x.Kind == broker.Log && x.Limits.PerSubject > 0
-	})
+	for of := range scopes {
+		all[of] = slices.DeleteFunc(all[of], func(s *streak) bool { // Kafka refuses deletions in a topic that is only compacted
+			return s.success == nil && s.failures[0].Removes() && x.Kind == broker.Log && x.Limits.PerSubject > 0
+		})
+		for _, s := range all[of] {
+			if s.lasts {
+				s.final = without(s.failures, x.mayLackTopic)
+			}
+		}
+	}
+	return all
 }
 
 // othersServed reports whether a request of the same name was served after the last failure of a streak.
