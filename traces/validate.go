@@ -6,6 +6,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"purgelab/impl/observe"
+	"purgelab/internal/output"
 	"purgelab/traces/tlc"
 )
 
@@ -359,7 +361,7 @@ func (v *validator) tlc(ctx context.Context, batch []*job, invariant string) (*t
 		return nil, err
 	}
 	if v.o.Keep == "" {
-		defer os.RemoveAll(dir)
+		defer output.RemoveClaimed(dir)
 	}
 	if err := writeModules(dir, v.o.Modules, module, invariant, batch); err != nil {
 		return nil, fmt.Errorf("traces: %w", err)
@@ -379,7 +381,12 @@ func (v *validator) directory(name string) (string, error) {
 		return os.MkdirTemp("", "purgelab-trace-")
 	}
 	dir := filepath.Join(v.o.Keep, name)
-	return dir, os.MkdirAll(dir, 0o777)
+	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
+		if _, err := os.Stat(filepath.Join(dir, dataModule+".tla")); err != nil {
+			return "", output.Refuse("%s holds files that no validation wrote", dir)
+		}
+	}
+	return dir, nil
 }
 
 // writeModules writes the trace modules, the configuration with the given invariant, and TraceData.
@@ -398,17 +405,9 @@ func writeModules(dir string, modules fs.FS, module *traceModule, invariant stri
 			return err
 		}
 		text = []byte(strings.Replace(string(text), "INVARIANT Consumed", "INVARIANT "+invariant, 1))
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o666); err != nil {
+		if err := output.WriteFile(filepath.Join(dir, name), text); err != nil {
 			return err
 		}
 	}
-	f, err := os.Create(filepath.Join(dir, dataModule+".tla"))
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := writeModule(f, module, batch); err != nil {
-		return err
-	}
-	return f.Close()
+	return output.Stream(filepath.Join(dir, dataModule+".tla"), output.Claimed, func(w io.Writer) error { return writeModule(w, module, batch) })
 }

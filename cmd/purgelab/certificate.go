@@ -1,18 +1,19 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/model/op"
 )
+
+var certificateKind = output.Beginning("a certificate", `partition \d+\n(\z|partition \d+\n|\d+[:\d]*( \w+(=-?\d+)?)*\n)`)
 
 // needsCertificates is the precondition of commands that use a certificate: a stored linearization
 // that proves a history correct. It returns a usage error if certificates are not implemented for
@@ -36,11 +37,7 @@ func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *
 			return nil
 		}
 	}
-	f, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	return errors.Join(c.WriteCertificate(f, h, all), f.Close())
+	return output.Write(file, certificateKind, func(w io.Writer) error { return c.WriteCertificate(w, h, all) })
 }
 
 // verifyHistory checks a history against a certificate, which is a file that holds a linearization of

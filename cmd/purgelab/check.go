@@ -91,11 +91,14 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	if (f.certificate != "" || f.verify != "") && len(histories) > 1 {
 		return usageError("--certificate and --verify take one history, but %d were given", len(histories))
 	}
+	if err := prepareOutput("certificate", f.certificate, certificateKind); err != nil {
+		return err
+	}
 	pages := make([]string, len(histories))
 	if f.html != "" {
 		pages = pageFiles(f.html, histories)
 		for _, page := range pages {
-			if err := prepareHTML(page, append([]string{f.verify}, files...)); err != nil {
+			if err := prepareOutput("html", page, report.Kind); err != nil {
 				return err
 			}
 		}

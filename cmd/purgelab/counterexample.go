@@ -5,19 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/run/scenario"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
 )
+
+var counterexampleKind = output.Beginning("the scenario of a counterexample", `# purgelab trace behaviours `)
 
 // roundTrip is the result of replaying a TLC counterexample on the implementation and validating
 // the resulting trace.
@@ -92,7 +94,7 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 			t.Reasons = append(t.Reasons, fmt.Sprintf("trace rejected at event %d (%s): %s", x.Line-1, x.Event.Action, x.Reason))
 		}
 	}
-	if err := os.WriteFile(t.File, []byte(c.Text), 0o666); err != nil {
+	if err := output.Write(t.File, counterexampleKind, output.Bytes(c.Text)); err != nil {
 		return usageError("--out: %w", err)
 	}
 	if jsonWanted(cmd) {

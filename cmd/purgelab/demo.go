@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/demo"
+	"purgelab/cmd/internal/rundir"
 	"purgelab/internal/tabular"
 	"purgelab/linearizability/report"
 	"purgelab/traces/tlc/models"
@@ -53,6 +54,9 @@ func runDemo(cmd *cobra.Command, o demo.Options) (err error) {
 		return usageError("--runs %d: must be at least 1", o.Runs)
 	}
 	if err := makeDir("out", o.Out); err != nil {
+		return err
+	}
+	if err := prepareOutput("out", filepath.Join(o.Out, rundir.ReportFile), report.Kind); err != nil {
 		return err
 	}
 	if o.Spec, o.Models, err = loadSpec(cmd); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/output"
 )
 
 // Exit codes, as every command uses them.
@@ -74,6 +75,9 @@ func worse(a, b int) int {
 func codeOf(err error) int {
 	if err == nil {
 		return exitPass
+	}
+	if errors.As(err, new(*output.Error)) {
+		return exitUsage
 	}
 	var e *exitError
 	if errors.As(err, &e) && !errors.Is(err, powerfs.ErrUnavailable) { // a missing FUSE is never the user's mistake

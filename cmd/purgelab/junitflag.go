@@ -1,15 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
 )
@@ -29,9 +27,6 @@ func (j *junitFlag) add(cmd *cobra.Command) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if j.path == "" {
 			return run(cmd, args)
-		}
-		if holdsOtherData(j.path) {
-			return usageError("--junit %s: the file exists and is not XML, so it is not replaced", j.path)
 		}
 		// Writing now detects a bad path early, and leaves no stale pass if the command is killed.
 		if err := j.write(cmd, junit.Case{Name: cmd.Name(), Reason: "the command did not finish"}); err != nil {
@@ -58,30 +53,9 @@ func (j *junitFlag) verdict() verdict.Verdict {
 }
 
 func (j *junitFlag) write(cmd *cobra.Command, cases ...junit.Case) error {
-	var text bytes.Buffer
-	err := errors.Join(junit.Write(&text, cmd.CommandPath(), cases...), os.MkdirAll(filepath.Dir(j.path), 0o755))
-	if err == nil {
-		err = os.WriteFile(j.path, text.Bytes(), 0o644)
-	}
+	err := output.Write(j.path, junit.Kind, func(w io.Writer) error { return junit.Write(w, cmd.CommandPath(), cases...) })
 	if err != nil {
 		return fmt.Errorf("--junit: %w", err)
 	}
 	return nil
-}
-
-// holdsOtherData reports whether path is an existing file whose content is not XML, and so must not
-// be overwritten. This protects a user who types "check --junit *.jsonl", where the shell makes the
-// first history the value of the flag.
-func holdsOtherData(path string) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	var first [1]byte
-	_, err = io.ReadFull(f, first[:])
-	return err == nil && first[0] != '<'
 }

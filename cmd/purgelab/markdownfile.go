@@ -4,47 +4,48 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+
+	"purgelab/internal/output"
 )
 
-// These HTML comments mark where a command writes its generated table in a Markdown file. The table
-// replaces the whole file if the file has no markers, and otherwise only the section between them:
+// A tableFile is a Markdown file for a command's generated table. The table replaces the section
+// between two comments or, if the file has none and holds only an earlier table, the whole file:
 //
 //	<!-- begin: purgelab teeth --out notes.md -->
 //	<!-- end -->
-const (
-	markTeeth    = "<!-- begin: purgelab teeth --out "
-	markReasons  = "<!-- begin: purgelab teeth --reasons "
-	markMinimize = "<!-- begin: purgelab minimize --defects "
-	markEnd      = "<!-- end -->"
-)
-
-// prepareOutputFile creates the directory of the file that a flag names, if any, so that
-// a bad path is reported before the work begins.
-func prepareOutputFile(flag, name string) error {
-	if name == "" {
-		return nil
-	}
-	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		return usageError("--%s %s: is a directory; name a file", flag, name)
-	}
-	return makeDir(flag, filepath.Dir(name))
+type tableFile struct {
+	begin string // the start of the first comment
+	whole string // a pattern that matches the generated text
 }
 
-// writeBetween rewrites a generated section of a Markdown file with the text that change returns. The
-// section runs from the line that starts with begin to the line markEnd. If no line starts with
-// begin, or the file does not exist, the whole file is written.
-func writeBetween(name, begin string, change func(old string) string) error {
+const (
+	markEnd   = "<!-- end -->"
+	tableRows = `.*\n(\|.*\n)*\n`
+)
+
+var (
+	teethFile    = tableFile{"<!-- begin: purgelab teeth --out ", `\| defect \| design \| breaks ` + tableRows + `Controls.*\n\n(- .*\n)*`}
+	reasonsFile  = tableFile{"<!-- begin: purgelab teeth --reasons ", `\| defect \| reported classes` + tableRows + `\d+ of .*\n`}
+	minimizeFile = tableFile{"<!-- begin: purgelab minimize --defects ", `\| defect \| design \| violated ` + tableRows + `\d+ of .*\n\nEach minimized .*\n\n([-*] .*\n)*`}
+)
+
+func (t tableFile) kind() output.Kind {
+	return output.Beginning("a generated table, or a page with the line "+t.begin+"FILE -->", t.whole+`\z|(.*\n)*`+regexp.QuoteMeta(t.begin))
+}
+
+// write replaces the generated text of the named file with what change returns.
+func (t tableFile) write(name string, change func(old string) string) error {
 	old, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return &exitError{exitUsage, err}
 	}
 	lines := strings.Split(string(old), "\n")
-	a := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, begin) })
+	a := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, t.begin) })
 	if a < 0 {
-		return os.WriteFile(name, []byte(change(string(old))), 0o644)
+		return output.Write(name, t.kind(), output.Bytes(change(string(old))))
 	}
 	z := slices.Index(lines[a:], markEnd)
 	if z < 0 {
@@ -52,5 +53,5 @@ func writeBetween(name, begin string, change func(old string) string) error {
 	}
 	text := strings.TrimRight(change(strings.Join(lines[a:a+z], "\n")), "\n")
 	text = strings.Join(lines[:a+1], "\n") + "\n\n" + text + "\n\n" + strings.Join(lines[a+z:], "\n")
-	return os.WriteFile(name, []byte(text), 0o644)
+	return output.Write(name, t.kind(), output.Bytes(text))
 }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/batch"
 	"purgelab/internal/cmdline"
 	"purgelab/internal/tabular"
-	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/guarantee"
 	"purgelab/linearizability/verdict"
@@ -119,7 +119,7 @@ func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output m
 	if o.Weaknesses, err = guarantee.Weaknesses(); err != nil {
 		return &exitError{exitUsage, err}
 	}
-	o.Versions = run.Versions()
+	o.Build = batch.Build()
 	manyRuns()
 	b := newBar(log, 1, "matrix")
 	o.Progress = func(done, all int) { b.of(done, all) }

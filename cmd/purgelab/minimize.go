@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/rundir"
+	"purgelab/internal/batch"
+	"purgelab/internal/output"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -88,7 +89,15 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 	if out == "" {
 		out = strings.TrimRight(dir, "/") + "-min"
 	}
-	if err := f.claim(out, dir); err != nil {
+	inputs, err := run.DirFiles(dir)
+	if err != nil {
+		return err
+	}
+	defer output.Protect(inputs...)()
+	if err := prepareOutput("scenario", f.scenario, f.scenarioKind()); err != nil {
+		return err
+	}
+	if err := f.claim(out); err != nil {
 		return err
 	}
 	b := newBarOf(cmd.ErrOrStderr(), -1, "minimize", "runs")
@@ -102,7 +111,7 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 	})
 	b.done()
 	if err != nil {
-		_ = os.Remove(out) // succeeds only if the directory is empty
+		output.RemoveIfEmpty(out)
 		if cmd.Context().Err() != nil {
 			return undecidedError("%s: %w", dir, err)
 		}
@@ -112,13 +121,13 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 		return err
 	}
 	if r.Ended == nil {
-		if err := os.Remove(filepath.Join(out, triedFile)); err != nil {
+		if err := output.Remove(filepath.Join(out, triedFile), batch.Kind); err != nil {
 			return err
 		}
 	}
 	var said error
 	if f.scenario != "" {
-		said = saveScenario(cmd.Context(), f.scenario, r)
+		said = f.saveScenario(cmd.Context(), r)
 	}
 	if jsonWanted(cmd) {
 		err = minimizeJSON(cmd.OutOrStdout(), r, out)
@@ -156,32 +165,27 @@ func recordedRun(dir string) (run.Settings, error) {
 	return s, nil
 }
 
-// claim prepares the output directory (out) for minimizing a recorded run (dir). The state of an
+// claim prepares the output directory for minimizing a recorded run. The state of an
 // interrupted minimization is kept, so that it resumes. Otherwise, files of an earlier run in the
 // output directory are an error. With --force, claim deletes the state and the files instead.
-func (f *minimizeFlags) claim(out, dir string) error {
-	if filepath.Clean(out) == filepath.Clean(dir) {
+func (f *minimizeFlags) claim(out string) error {
+	if output.IsInput(filepath.Join(out, run.RecordFile)) {
 		return usageError("--out %s: must differ from the directory of the run", out)
 	}
 	if err := makeDir("out", out); err != nil {
 		return err
 	}
 	if fileExists(filepath.Join(out, triedFile)) && !f.force {
-		return nil
+		return run.CheckDir(out)
 	}
-	own, err := rundir.Files(out)
+	own, err := run.DirFiles(out)
 	if err != nil {
 		return err
 	}
 	if len(own) > 0 && !f.force {
 		return usageError("--out %s: already contains %s; use an empty directory or --force", out, filepath.Base(own[0]))
 	}
-	for _, name := range append(own, filepath.Join(out, triedFile)) {
-		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(run.ClearDir(out), output.Remove(filepath.Join(out, triedFile), output.Claimed))
 }
 
 // save writes the minimized run, with settings that refer to its own plan and workload
@@ -195,13 +199,21 @@ func (f *minimizeFlags) save(out string, r *minimize.Result) error {
 	return rundir.Write(context.Background(), out, r.Run)
 }
 
-func saveScenario(ctx context.Context, file string, r *minimize.Result) error {
-	name := strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
+// scenarioKind says which file --scenario may replace.
+func (f *minimizeFlags) scenarioKind() output.Kind {
+	if f.force {
+		return output.Claimed
+	}
+	return output.Beginning("a minimized scenario", `scenario: .*\nsays: \w+ holds\.\nreplicas: `)
+}
+
+func (f *minimizeFlags) saveScenario(ctx context.Context, r *minimize.Result) error {
+	name := strings.TrimSuffix(filepath.Base(f.scenario), filepath.Ext(f.scenario))
 	text, err := minimize.Scenario(ctx, name, r.Property, r.Run)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(file, []byte(text), 0o644)
+	return output.Write(f.scenario, f.scenarioKind(), output.Bytes(text))
 }
 
 func printMinimized(w io.Writer, r *minimize.Result, out string) error {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,12 +33,12 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	if dir == f.defects {
 		return usageError("--defects %s: needs an extension such as .md, because the runs are saved in a directory named without it", f.defects)
 	}
-	if err := prepareOutputFile("defects", f.defects); err != nil {
+	if err := prepareOutput("defects", f.defects, minimizeFile.kind()); err != nil {
 		return err
 	}
 	state := dir + ".tried"
 	if f.force {
-		if err := os.RemoveAll(state); err != nil {
+		if err := minimize.ClearRows(state); err != nil {
 			return err
 		}
 	}
@@ -61,7 +60,7 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 			return undecidedError("interrupted at %s: %d of %s minimized; repeat the command to resume", t.Name, len(rows), plural(len(list), "defect"))
 		}
 		rows = append(rows, row)
-		if err := writeBetween(f.defects, markMinimize, func(old string) string {
+		if err := minimizeFile.write(f.defects, func(old string) string {
 			return minimize.Markdown(minimize.Merge(minimize.Read(old), []minimize.Row{row}))
 		}); err != nil {
 			return err

@@ -2,15 +2,18 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/batch"
+	"purgelab/internal/output"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
@@ -32,6 +35,9 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	if fileExists(out) && !fileExists(tried) && !f.force {
 		return usageError("--out %s: already exists; use another name or --force", out)
 	}
+	if err := cmp.Or(prepareOutput("out", out, output.Claimed), prepareOutput("out", tried, batch.Kind)); err != nil {
+		return err
+	}
 	recorded, c, err := f.read(cmd, []string{name})
 	if err != nil {
 		return err
@@ -42,7 +48,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 		h.Name = fmt.Sprintf("%s by %s", name, c.Describe())
 	}
 	if f.force {
-		if err := os.RemoveAll(tried); err != nil {
+		if err := output.Remove(tried, batch.Kind); err != nil {
 			return err
 		}
 	}
@@ -63,11 +69,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	case err != nil:
 		return &exitError{exitUsage, fmt.Errorf("%s: %w", name, err)}
 	}
-	var text bytes.Buffer
-	if err := write(&text, r); err != nil {
-		return err
-	}
-	if err := os.WriteFile(out, text.Bytes(), 0o644); err != nil {
+	if err := output.Write(out, output.Claimed, func(w io.Writer) error { return write(w, r) }); err != nil {
 		return err
 	}
 	// Check the minimized history to completion, even after an interrupt.
@@ -75,7 +77,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 		return err
 	}
 	if r.Ended == nil {
-		if err := os.RemoveAll(tried); err != nil {
+		if err := output.Remove(tried, batch.Kind); err != nil {
 			return err
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/internal/atomicfile"
+	"purgelab/internal/output"
 )
 
 // makeDir creates the directory that a flag names. Failure is a usage error.
@@ -37,16 +37,20 @@ func reserveDir(parent, name string) (dir string, release func(), err error) {
 		dir = filepath.Join(parent, fmt.Sprint(name, "-", n))
 	}
 	return dir, func() {
-		if os.Remove(dir) == nil && absent != nil {
-			_ = os.Remove(parent) // fails if another probe uses it
+		if output.RemoveIfEmpty(dir) && absent != nil {
+			output.RemoveIfEmpty(parent) // not if another probe uses it
 		}
 	}, nil
 }
 
-// outError turns a failure to create a file below --out into a usage error.
-func outError(err error) error {
-	if errors.As(err, &atomicfile.CreateError{}) {
-		return usageError("--out: %w", err)
+// prepareOutput checks the file that a flag names, if any, and creates its directory, so that a bad
+// path is refused before the work begins.
+func prepareOutput(flag, file string, kind output.Kind) error {
+	if file == "" {
+		return nil
 	}
-	return err
+	if err := output.Prepare(file, kind); err != nil {
+		return usageError("--%s: %w", flag, err)
+	}
+	return nil
 }

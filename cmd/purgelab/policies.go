@@ -53,7 +53,7 @@ an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`
 				return err
 			}
 			if err := p.Clear(fresh); err != nil {
-				return usageError("%w; remove the file or use --fresh", err)
+				return &exitError{exitUsage, err}
 			}
 			b := newBar(cmd.ErrOrStderr(), len(p.Sweeps())*int(to-from+1), "policies")
 			p.Progress = func(done, _ int) { b.set(done) }

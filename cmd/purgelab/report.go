@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/rundir"
-	"purgelab/internal/atomicfile"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/report"
 )
@@ -46,13 +45,13 @@ into that directory.`,
 			if err != nil {
 				return &exitError{exitUsage, err}
 			}
-			if err := makeDir("out", filepath.Dir(out)); err != nil {
+			if err := prepareOutput("out", out, report.Kind); err != nil {
 				return err
 			}
 			if err := rundir.WritePage(out, page); errors.As(err, &rundir.ReadError{}) {
 				return &exitError{exitUsage, err}
 			} else if err != nil {
-				return outError(err)
+				return err
 			}
 			if jsonWanted(cmd) {
 				return writeJSON(cmd.OutOrStdout(), map[string]string{"report": out})
@@ -70,30 +69,8 @@ func holdsSearch(dir string) bool {
 	return err == nil
 }
 
-// prepareHTML creates the directory of an --html file, so that a bad path is refused
-// before the work is done. The page must not replace one of the inputs.
-func prepareHTML(file string, inputs []string) error {
-	page, err := os.Stat(file)
-	if err != nil {
-		return makeDir("html", filepath.Dir(file))
-	}
-	if !page.Mode().IsRegular() {
-		return usageError("--html %s: not a regular file", file)
-	}
-	for _, name := range inputs {
-		if input, err := os.Stat(name); err == nil && os.SameFile(page, input) {
-			return usageError("--html %s: the page would replace an input file", file)
-		}
-	}
-	return nil
-}
-
 // writeHTML writes the page that --html asks for.
 func writeHTML(cmd *cobra.Command, file string, page report.Page) error {
 	fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: writing the timeline to %s\n", file)
-	err := rundir.WritePage(file, page)
-	if errors.As(err, &atomicfile.CreateError{}) {
-		return usageError("--html: %w", err)
-	}
-	return err
+	return rundir.WritePage(file, page)
 }

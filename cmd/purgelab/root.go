@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/version"
+	"purgelab/internal/output"
 )
 
 func init() { cobra.EnableCommandSorting = false }
@@ -23,12 +24,13 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	ran := false
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		ran = true
+	ran, release := false, func() {}
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		ran, release = true, output.Protect(inputPaths(cmd, args)...)
 		return checkFlags(cmd)
 	}
 	cmd, err := root.ExecuteContextC(ctx)
+	release()
 	if err != nil && !ran {
 		// cobra refused the command line itself.
 		err = &exitError{exitUsage, err}

@@ -122,7 +122,7 @@ func claimRunDir(dir string, s *run.Settings, force bool) error {
 			return usageError("--out: %w", err)
 		}
 	}
-	return rundir.Clear(dir)
+	return run.ClearDir(dir)
 }
 
 // printRun prints the settings, the injected faults and the verdicts of a run.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/linearizability/report"
 	"purgelab/spec"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
@@ -128,10 +129,8 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	if err := c.checkUsage(cmd, args, files); err != nil {
 		return err
 	}
-	if c.html != "" {
-		if err := prepareHTML(c.html, files); err != nil {
-			return err
-		}
+	if err := prepareOutput("html", c.html, report.Kind); err != nil {
+		return err
 	}
 	dir, manifest, err := loadSpec(cmd)
 	if err != nil {

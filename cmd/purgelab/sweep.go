@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/effects"
-	"purgelab/cmd/internal/queue"
 	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/impl/sim"
@@ -189,7 +188,7 @@ func distribute(cmd *cobra.Command, f *queueFlags, sweep *run.Sweep) (disconnect
 	}
 	traces := ""
 	if sweep.Traces != nil {
-		if traces, err = queue.Fingerprint(sweep.Traces); err != nil {
+		if traces, err = sweep.Traces.Fingerprint(); err != nil {
 			return nil, err
 		}
 	}

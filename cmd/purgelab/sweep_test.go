@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/batch"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -82,6 +83,32 @@ func TestInterruptedSweep(t *testing.T) {
 	require.Equal(t, exitPass, code)
 	require.Contains(t, log, " of 100 runs are already done\n")
 	require.Contains(t, out, "verdict pass: 100 pass, 0 fail, 0 undecided, 0 not run\n")
+}
+
+// The saved results of an interrupted sweep count only for the same executable and the same plan.
+func TestSweepResumesOnlyItsOwnResults(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const sweep = "sweep --seeds 1..2 --ops 5 --faults plan.json --out out"
+	edit := func(file, old, new string) {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Contains(t, string(text), old)
+		require.NoError(t, os.WriteFile(file, bytes.Replace(text, []byte(old), []byte(new), 1), 0o644))
+	}
+	interrupt := func() { edit("out/sweep.json", `[true,true],"runs":2`, `[true,false],"runs":1`) }
+	require.NoError(t, os.WriteFile("plan.json", []byte(`{"network": {"loss": 0.01}}`), 0o644))
+	outputOf(t, exitPass, sweep)
+	interrupt()
+	require.Contains(t, outputOf(t, exitPass, sweep), "resuming: 1 of 2")
+
+	interrupt()
+	edit("out/sweep.json", batch.Build(), "another")
+	require.Contains(t, outputOf(t, exitUsage, sweep), "started by another build")
+
+	outputOf(t, exitPass, sweep+" --fresh")
+	interrupt()
+	edit("plan.json", "0.01", "0.02")
+	require.Contains(t, outputOf(t, exitUsage, sweep), "another fault plan")
 }
 
 // interruptOnceThere returns a context that is cancelled soon after a file matching pattern

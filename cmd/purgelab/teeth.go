@@ -69,7 +69,7 @@ Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided
 			if reasons != "" {
 				return teethReasons(cmd, o, reasons)
 			}
-			if err := prepareOutputFile("out", out); err != nil {
+			if err := prepareOutput("out", out, teethFile.kind()); err != nil {
 				return err
 			}
 			o.Tool = func(context.Context) (tlc.Tool, error) { return locateTLC(cmd) }
@@ -78,7 +78,7 @@ Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided
 			m := teeth.Make(cmd.Context(), o)
 			b.done()
 			if out != "" {
-				if err := writeBetween(out, markTeeth, func(old string) string { return m.Markdown(old, len(names) > 0) }); err != nil {
+				if err := teethFile.write(out, func(old string) string { return m.Markdown(old, len(names) > 0) }); err != nil {
 					return err
 				}
 			}

@@ -16,7 +16,7 @@ const wrongHistories = 10
 // teethReasons implements "purgelab teeth --reasons". It switches on each known bug, checks that the
 // history checker names the expected kind of violation, and writes the results to file as a table.
 func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
-	if err := prepareOutputFile("reasons", file); err != nil {
+	if err := prepareOutput("reasons", file, reasonsFile.kind()); err != nil {
 		return err
 	}
 	b := newBar(cmd.ErrOrStderr(), 1, "reasons")
@@ -26,7 +26,7 @@ func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
 	if err != nil {
 		return undecidedError("%w", err)
 	}
-	if err := writeBetween(file, markReasons, func(string) string { return teeth.ReasonTable(list) }); err != nil {
+	if err := reasonsFile.write(file, func(string) string { return teeth.ReasonTable(list) }); err != nil {
 		return err
 	}
 	v := verdict.Pass

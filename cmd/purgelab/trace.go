@@ -88,7 +88,7 @@ interrupt keeps the traces that are already complete.`,
 func generateTrace(cmd *cobra.Command, s run.Settings, dir string) (*run.Result, error) {
 	g, err := tracefiles.Generate(cmd.Context(), s, dir)
 	if err != nil {
-		return nil, outError(err)
+		return nil, err
 	}
 	if g.Replaced {
 		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: replaced a different trace in %s\n", g.File)

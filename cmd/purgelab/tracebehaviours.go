@@ -103,7 +103,7 @@ func writeBehaviours(cmd *cobra.Command, o behavioursFlags) error {
 	case err != nil && interrupted(cmd.Context(), err):
 		return undecidedError("interrupted")
 	case err != nil:
-		return outError(err)
+		return err
 	case jsonWanted(cmd):
 		return writeJSON(cmd.OutOrStdout(), w)
 	}

@@ -2,11 +2,11 @@ package main
 
 import (
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/tracefiles"
+	"purgelab/internal/output"
 	"purgelab/internal/tabular"
 	"purgelab/linearizability/selfcheck/coverage"
 	"purgelab/traces"
@@ -34,7 +34,7 @@ Exit codes: 0 done, 1 the fixed runs miss an action or situation, 2 undecided,
 			if out != "" && len(files) > 0 {
 				return usageError("--out reports on the fixed set of runs and cannot be combined with FILE arguments")
 			}
-			if err := prepareOutputFile("out", out); err != nil {
+			if err := prepareOutput("out", out, coverage.Kind); err != nil {
 				return err
 			}
 			list, err := readTraces(cmd, files)
@@ -60,7 +60,7 @@ Exit codes: 0 done, 1 the fixed runs miss an action or situation, 2 undecided,
 				if err != nil {
 					return err
 				}
-				if err := os.WriteFile(out, []byte(coverage.Page(rows, took, actions, len(list))), 0o644); err != nil {
+				if err := output.Write(out, coverage.Kind, output.Bytes(coverage.Page(rows, took, actions, len(list)))); err != nil {
 					return usageError("--out: %w", err)
 				}
 			}

@@ -79,7 +79,7 @@ func generateVectors(cmd *cobra.Command, suite, out string) error {
 	case err != nil && interrupted(cmd.Context(), err):
 		return undecidedError("interrupted")
 	case err != nil:
-		return outError(err)
+		return err
 	case jsonWanted(cmd):
 		return writeJSON(cmd.OutOrStdout(), w)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -18,8 +17,8 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/internal/atomicfile"
 	"purgelab/internal/cmdline"
+	"purgelab/internal/output"
 	"purgelab/internal/spelling"
 	"purgelab/traces/replay"
 	"purgelab/traces/vectors"
@@ -174,6 +173,8 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	return exitWith(code)
 }
 
+var knownKind = output.Beginning("a list that --write-known wrote", `\x{feff}?# Known failures, for purgelab vectors run`)
+
 // listFailures writes the list of known failures, unless the run has ended early.
 func (f *vectorsRun) listFailures(cmd *cobra.Command, outcomes []play.Outcome) error {
 	if f.writeKnown == "" {
@@ -183,7 +184,7 @@ func (f *vectorsRun) listFailures(cmd *cobra.Command, outcomes []play.Outcome) e
 		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended early\n", f.writeKnown)
 		return nil
 	}
-	if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return play.WriteKnown(w, outcomes...) }); err != nil {
+	if err := output.Write(f.writeKnown, knownKind, func(w io.Writer) error { return play.WriteKnown(w, outcomes...) }); err != nil {
 		return usageError("--write-known: %w", err)
 	}
 	return nil
@@ -235,11 +236,8 @@ func (f *vectorsRun) options() (o play.Options, err error) {
 		}
 		o.Waive = append(o.Waive, vectors.Guarantee(name))
 	}
-	if f.writeKnown != "" {
-		// Reading the file first keeps a mistyped name from replacing something else.
-		if _, err := play.ReadKnown(f.writeKnown); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return o, usageError("--write-known: the file exists and is not replaced: %w", err)
-		}
+	if err := prepareOutput("write-known", f.writeKnown, knownKind); err != nil {
+		return o, err
 	}
 	if f.known != "" {
 		if o.Known, err = play.ReadKnown(f.known); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/queue"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/run"
 )
 
@@ -84,9 +85,7 @@ func (f *queueFlags) connect(cmd *cobra.Command) (q *queue.Queue, err error) {
 	if o.TLS, err = f.tls.config(); err != nil {
 		return nil, &exitError{exitUsage, err}
 	}
-	if o.Build, err = queue.ThisBuild(); err != nil {
-		return nil, fmt.Errorf("identify this build: %w", err)
-	}
+	o.Build = batch.Build()
 	if q, err = queue.Connect(o); err != nil {
 		return nil, queueError(fmt.Errorf("--queue: %w", err))
 	}

@@ -31,22 +31,22 @@ const queuePatience = 3 * time.Minute
 // child is a child process that a test has started.
 type child struct {
 	*exec.Cmd
-	stdout, stderr output
+	stdout, stderr lockedBuffer
 }
 
-// output collects what a child writes. A test can read it while the child runs.
-type output struct {
+// lockedBuffer collects what a child writes. A test can read it while the child runs.
+type lockedBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (o *output) Write(p []byte) (int, error) {
+func (o *lockedBuffer) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.text.Write(p)
 }
 
-func (o *output) String() string {
+func (o *lockedBuffer) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.text.String()

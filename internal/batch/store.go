@@ -5,11 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
-	"path/filepath"
-	"runtime/debug"
 	"sync"
+
+	"github.com/cespare/xxhash/v2"
+
+	"purgelab/internal/output"
 )
 
 // Store maps keys to results and appends each result to a file, so that an interrupted
@@ -18,7 +22,7 @@ import (
 // The file is in JSON lines. Its first line names the owner: a description of everything
 // that the results depend on, apart from their keys.
 //
-//	{"owner":"500 runs by revision 30ce5cb"}
+//	{"owner":"500 runs by build 5d41402abc4b2a76"}
 //	{"key":"ordered, power-all","value":{...}}
 //
 // The file is not fsynced, because a result that a crash loses can be computed again.
@@ -37,6 +41,9 @@ type entry[V any] struct {
 	Key   *string `json:"key"`
 	Value *V      `json:"value"`
 }
+
+// Kind recognizes the file of a Store.
+var Kind = output.Beginning("a file of saved progress", `\{"owner":`)
 
 // ErrUnusable marks a result file that is corrupt, or that a different computation wrote. Open
 // leaves such a file unchanged.
@@ -72,7 +79,7 @@ func Open[V any](file, owner string) (*Store[V], error) {
 	for line := range bytes.Lines(rest) {
 		number++
 		if !bytes.HasSuffix(line, []byte("\n")) {
-			return s, os.Truncate(file, int64(len(text)-len(line)))
+			return s, output.Write(file, Kind, output.Bytes(text[:len(text)-len(line)]))
 		}
 		var e entry[V]
 		if json.Unmarshal(line, &e) != nil || e.Key == nil || e.Value == nil {
@@ -84,18 +91,15 @@ func Open[V any](file, owner string) (*Store[V], error) {
 }
 
 func (s *Store[V]) create(owner string) error {
-	if err := os.MkdirAll(filepath.Dir(s.file), 0o755); err != nil {
-		return err
-	}
-	return s.writeLine(os.O_CREATE|os.O_TRUNC, header{&owner})
+	return s.writeLine(output.Create, header{&owner})
 }
 
-func (s *Store[V]) writeLine(flags int, v any) error {
+func (s *Store[V]) writeLine(open func(string, output.Kind) (*os.File, error), v any) error {
 	line, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(s.file, os.O_WRONLY|flags, 0o644)
+	f, err := open(s.file, output.Claimed) // Open has checked the file
 	if err != nil {
 		return err
 	}
@@ -119,18 +123,31 @@ func (s *Store[V]) Put(key string, result V) error {
 	if s.file == "" {
 		return nil
 	}
-	return s.writeLine(os.O_APPEND, entry[V]{&key, &result})
+	return s.writeLine(output.Append, entry[V]{&key, &result})
 }
 
-// Revision returns the commit that the program was built from, or "unknown". Callers make it part of the
-// key under which a Store caches finished runs, so that a different build repeats those runs.
-func Revision() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				return s.Value
-			}
-		}
+// Build identifies this build by a hash of the running executable, since all uncommitted edits of a
+// commit share its revision. If the executable cannot be read, the result is random, so that no other
+// process is taken for the same build.
+var Build = sync.OnceValue(func() string {
+	sum, err := hashExecutable()
+	if err != nil {
+		sum = rand.Uint64()
 	}
-	return "unknown"
+	return fmt.Sprintf("%016x", sum)
+})
+
+func hashExecutable() (uint64, error) {
+	name, err := os.Executable()
+	if err != nil {
+		return 0, err
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	h := xxhash.New()
+	_, err = io.Copy(h, f)
+	return h.Sum64(), err
 }

@@ -6,12 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
+	"regexp"
 	"strconv"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/history"
 )
 
@@ -31,35 +30,19 @@ type historyFile struct {
 	err    error // the first
 }
 
+var recordingKind = output.Beginning("a recording", regexp.QuoteMeta(signature))
+
 // checkReplaceable returns an error if something other than a recording or an empty file is at the path.
 func checkReplaceable(path string) error {
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	case !info.Mode().IsRegular():
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file", path)
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	first, err := io.ReadAll(io.LimitReader(file, int64(len(signature))))
-	if err == nil && len(first) > 0 && string(first) != signature {
-		return fmt.Errorf("%s exists and is not a recording, so it is not replaced", path)
-	}
-	return err
+	return output.Check(path, recordingKind)
 }
 
 // createHistory begins a history. Until it is closed it declares itself an excerpt, because it lacks the open requests.
 func createHistory(path string) (*historyFile, error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, err
-	}
-	file, err := os.Create(path)
+	file, err := output.Create(path, recordingKind)
 	if err != nil {
 		return nil, err
 	}

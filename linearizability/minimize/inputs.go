@@ -4,39 +4,40 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/run"
 )
 
-// writeInputs replaces the contents of dir with the fault plan and workload of the minimized run,
-// and returns the command that replays them. It writes no plan if there are no faults.
+// writeInputs writes the minimized run to dir, and returns the command that replays its fault plan
+// and workload.
 func (r *Result) writeInputs(dir string) (replay string, err error) {
-	s := r.Run.Settings
+	stored := *r.Run
+	s := &stored.Settings
 	s.Faults, s.Workload = filepath.Join(dir, run.PlanFile), filepath.Join(dir, run.ScriptFile)
-	if err := os.RemoveAll(dir); err != nil {
-		return "", fmt.Errorf("minimize: %w", err)
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("minimize: %w", err)
-	}
 	if r.Faults == 0 {
 		s.Faults = "none"
-	} else if err := writeTo(s.Faults, r.Run.Plan.Write); err != nil {
-		return "", err
 	}
-	return s.Replay(), writeTo(s.Workload, r.Run.Workload.Write)
+	if err := r.adopt(dir); err != nil {
+		return "", fmt.Errorf("minimize: %w", err)
+	}
+	if err := stored.Write(dir); err != nil {
+		return "", fmt.Errorf("minimize: %w", err)
+	}
+	return s.Replay(), nil
 }
 
-func writeTo(file string, write func(io.Writer) error) error {
-	var b bytes.Buffer
-	err := write(&b)
-	if err == nil {
-		err = os.WriteFile(file, b.Bytes(), 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("minimize: %w", err)
+// adopt removes from dir the plan and the workload that it would write there. Earlier releases wrote
+// only those two files, without a record that shows whose they are.
+func (r *Result) adopt(dir string) error {
+	for name, write := range map[string]func(io.Writer) error{run.PlanFile: r.Run.Plan.Write, run.ScriptFile: r.Run.Workload.Write} {
+		var text bytes.Buffer
+		if err := write(&text); err != nil {
+			return err
+		}
+		// Result.Write decides about a file with other contents.
+		_ = output.Remove(filepath.Join(dir, name), output.CopyOf(name, text.Bytes()))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/output"
 )
 
 // MaxBytes is the largest size of a page.
@@ -58,6 +59,9 @@ func asset(names ...string) string {
 	}
 	return b.String()
 }
+
+// Kind recognizes a page by its head and the first variable of its style sheet.
+var Kind = output.Beginning("a page of purgelab", `(?s)<!doctype html>\n<html lang="en">\n<head>\n.*?</title>\n<style>.*?--paper: #`)
 
 // Write writes the page. It writes nothing if reading a timeline fails.
 func Write(w io.Writer, p Page) error {

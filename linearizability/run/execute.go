@@ -160,7 +160,7 @@ func (w *Sweep) finish(ctx context.Context, jobs int, runs []*Result, report fun
 	}
 	for _, r := range runs {
 		if w.Out != "" && w.reports(r) {
-			if err := r.Write(w.RunDir(r.Settings.Seed)); err != nil {
+			if err := r.replace(w.RunDir(r.Settings.Seed)); err != nil {
 				return err
 			}
 		}

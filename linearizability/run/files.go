@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
@@ -70,16 +69,23 @@ const maxRecordMiB = 16
 // ReadRecord reads the run.json in dir, ignoring fields that this version does not
 // know. If the file is missing, the error matches fs.ErrNotExist.
 func ReadRecord(dir string) (Record, error) {
-	name := filepath.Join(dir, RecordFile)
-	text, err := textfile.ReadFile(name, maxRecordMiB)
+	stored, err := readStored(dir)
 	if err != nil {
 		return Record{}, err
 	}
-	var rec Record
-	if err := strictjson.DecodeOwn(text, &rec); err != nil {
-		return Record{}, fmt.Errorf("%s: %w", name, err)
+	return *stored.Record, nil
+}
+
+func readStored(dir string) (storedRecord, error) {
+	name, stored := filepath.Join(dir, RecordFile), storedRecord{Record: new(Record)}
+	text, err := textfile.ReadFile(name, maxRecordMiB)
+	if err != nil {
+		return stored, err
 	}
-	return rec, nil
+	if err := strictjson.DecodeOwn(text, &stored); err != nil {
+		return stored, fmt.Errorf("%s: %w", name, err)
+	}
+	return stored, nil
 }
 
 // behaviourModules are the dependencies whose version can change a run.
@@ -228,46 +234,4 @@ func (r *Result) Record() (*Record, error) {
 		Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
 		Coverage: r.Coverage, Checker: check.DecidedBy(r.Checked), Replays: r.replays(),
 	}, nil
-}
-
-// Write creates the run directory with run.json, history.jsonl, trace.ndjson, the fault
-// plan and the workload. The last two can be edited and passed to --faults and --workload.
-func (r *Result) Write(dir string) error {
-	rec, err := r.Record()
-	if err != nil {
-		return err
-	}
-	text, err := json.MarshalIndent(rec, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	files := []struct {
-		name  string
-		write func(io.Writer) error
-	}{
-		{HistoryFile, r.WriteHistory},
-		{TraceFile, r.WriteTrace},
-		{PlanFile, r.Plan.Write},
-		{ScriptFile, r.writeWorkload},
-		{RecordFile, func(w io.Writer) error { _, err := w.Write(append(text, '\n')); return err }},
-	}
-	if r.Rejection != "" {
-		files = append(files, struct {
-			name  string
-			write func(io.Writer) error
-		}{RejectedFile, func(w io.Writer) error { _, err := io.WriteString(w, r.Rejection); return err }})
-	}
-	for _, f := range files {
-		file, err := os.Create(filepath.Join(dir, f.name))
-		if err != nil {
-			return fmt.Errorf("run: %w", err)
-		}
-		if err := errors.Join(f.write(file), file.Close()); err != nil {
-			return fmt.Errorf("run: %s: %w", f.name, err)
-		}
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/output"
 	"purgelab/internal/textfile"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/verdict"
@@ -180,7 +181,7 @@ func (w *Sweep) bufferLine(o *Outcome) {
 
 // writeLines appends the buffered summaries of finished runs to runs.jsonl, one JSON line per run.
 func (w *Sweep) writeLines() error {
-	f, err := os.OpenFile(filepath.Join(w.Out, RunsFile), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	f, err := output.Append(filepath.Join(w.Out, RunsFile), linesKind)
 	if err != nil {
 		return fmt.Errorf("sweep: %w", err)
 	}
@@ -194,6 +195,9 @@ func (w *Sweep) writeLines() error {
 // dropLines prepares runs.jsonl, which has one line per run, for resuming an interrupted sweep. It
 // removes the lines of seeds that sum does not mark as done, because those seeds will be run again.
 func (w *Sweep) dropLines(sum *Summary) error {
+	if w.Out == "" {
+		return nil
+	}
 	name := filepath.Join(w.Out, RunsFile)
 	text, err := os.ReadFile(name)
 	if errors.Is(err, os.ErrNotExist) {
@@ -209,5 +213,5 @@ func (w *Sweep) dropLines(sum *Summary) error {
 			kept = append(kept, line)
 		}
 	}
-	return os.WriteFile(name, []byte(strings.Join(kept, "")), 0o644)
+	return output.Write(name, linesKind, output.Bytes(strings.Join(kept, "")))
 }

@@ -2,15 +2,12 @@ package run
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/internal/strictjson"
 	"purgelab/linearizability/verdict"
 )
 
@@ -146,23 +143,16 @@ func (p *Policies) Clear(fresh bool) error {
 		if fresh {
 			break
 		}
-		text, err := os.ReadFile(filepath.Join(p.Out, s.Name(), stateFile))
-		if errors.Is(err, os.ErrNotExist) {
-			return nil
-		}
-		var old Summary
-		if err == nil {
-			err = strictjson.DecodeOwn(text, &old)
-		}
+		old, err := ReadSweep(filepath.Join(p.Out, s.Name()))
 		if err != nil {
-			return fmt.Errorf("%s: %s: %w", s.Name(), stateFile, err)
+			return fmt.Errorf("%w; remove the file or use --fresh", err)
 		}
-		if slices.Contains(old.Done, false) {
+		if old == nil || slices.Contains(old.Done, false) {
 			return nil
 		}
 	}
 	for _, s := range p.Sweeps() {
-		if err := os.RemoveAll(filepath.Join(p.Out, s.Name())); err != nil {
+		if err := ClearSweep(filepath.Join(p.Out, s.Name())); err != nil {
 			return err
 		}
 	}

@@ -2,21 +2,15 @@ package run
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"sort"
 	"sync"
 
-	"github.com/google/renameio/v2"
-
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/internal/strictjson"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
@@ -93,7 +87,9 @@ type Summary struct {
 	// Flags are the flags of the settings. A sweep with other flags cannot resume this
 	// one.
 	Flags []string `json:"flags"`
-	// Versions identify the program. Another revision cannot resume this sweep.
+	// Build identifies the executable, and Inputs the files that it read. Both must be the same to resume.
+	Build      string              `json:"build,omitempty"`
+	Inputs     string              `json:"inputs,omitempty"`
 	Versions   map[string]string   `json:"versions"`
 	From       uint64              `json:"from"`
 	To         uint64              `json:"to"`
@@ -147,15 +143,8 @@ func (s *Summary) Verdict() verdict.Verdict {
 	return verdict.Pass
 }
 
-// stateFile holds a sweep's progress, so that an interrupted sweep can resume. It is rewritten at the
-// end, and at intervals of stateEvery runs or 1% of the seeds, whichever is more.
-//
 // maxRuns is the maximum number of seeds in a sweep.
-const (
-	stateFile  = "sweep.json"
-	stateEvery = 50
-	maxRuns    = 10_000_000
-)
+const maxRuns = 10_000_000
 
 // Run executes the sweep. If ctx ends, the summary holds the runs that finished, including
 // their trace validation. Starting the same sweep again with the same Out runs the rest.
@@ -279,70 +268,4 @@ func (w *Sweep) add(sum *Summary, o *Outcome) error {
 func (s *Summary) sort() {
 	sort.Slice(s.Reds, func(i, j int) bool { return s.Reds[i].Seed < s.Reds[j].Seed })
 	sort.Slice(s.Undecided, func(i, j int) bool { return s.Undecided[i].Seed < s.Undecided[j].Seed })
-}
-
-// resume reads the saved state of the sweep, if there is one.
-func (w *Sweep) resume() (*Summary, error) {
-	fresh := &Summary{
-		Flags: w.Settings.Flags(), Versions: Versions(), From: w.From, To: w.To,
-		Traces: w.Traces != nil, Done: make([]bool, w.To-w.From+1), Faults: map[faults.Kind]int{}, Checkers: map[string]int{},
-	}
-	if w.Out == "" {
-		return fresh, nil
-	}
-	text, err := os.ReadFile(filepath.Join(w.Out, stateFile))
-	if errors.Is(err, os.ErrNotExist) {
-		return fresh, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("sweep: %w", err)
-	}
-	old := &Summary{Checkers: map[string]int{}}
-	if err := strictjson.DecodeOwn(text, old); err != nil {
-		return nil, fmt.Errorf("sweep: %s: %w", filepath.Join(w.Out, stateFile), err)
-	}
-	if !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || old.To != w.To || len(old.Done) != len(fresh.Done) {
-		return nil, fmt.Errorf("sweep: %s holds a sweep of seeds %d..%d with flags %v, not of seeds %d..%d with flags %v: choose another directory",
-			w.Out, old.From, old.To, old.Flags, w.From, w.To, fresh.Flags)
-	}
-	if old.Traces != fresh.Traces {
-		return nil, fmt.Errorf("sweep: %s holds a sweep with --traces=%t, not --traces=%t: choose another directory", w.Out, old.Traces, fresh.Traces)
-	}
-	if !maps.Equal(old.Versions, fresh.Versions) {
-		return nil, fmt.Errorf("sweep: %s was started by revision %s, and this program is revision %s: start over with --fresh, or choose another directory",
-			w.Out, revision(old.Versions), revision(fresh.Versions))
-	}
-	old.Stopped = false
-	if old.Faults == nil {
-		old.Faults = map[faults.Kind]int{}
-	}
-	return old, nil
-}
-
-func revision(v map[string]string) string {
-	if v["modified"] != "" {
-		return v["purgelab"] + ", modified"
-	}
-	return v["purgelab"]
-}
-
-// save replaces the state file atomically.
-func (w *Sweep) save(sum *Summary) error {
-	if w.Out == "" {
-		return nil
-	}
-	text, err := json.Marshal(sum)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(w.Out, 0o755); err != nil {
-		return fmt.Errorf("sweep: %w", err)
-	}
-	if err := w.writeLines(); err != nil {
-		return err
-	}
-	if err := renameio.WriteFile(filepath.Join(w.Out, stateFile), text, 0o644); err != nil {
-		return fmt.Errorf("sweep: %w", err)
-	}
-	return nil
 }

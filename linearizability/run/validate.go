@@ -4,7 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
@@ -20,6 +24,26 @@ type TraceJudge struct {
 	Spec string
 	// SpecFlag is the --spec argument that selected Spec, if any. Replay commands repeat it.
 	SpecFlag string
+}
+
+// Fingerprint returns a string that identifies the TLC version and the TLA+ modules with which v
+// validates traces. Equal builds of purgelab can differ in both, because both are read from disk.
+func (v *TraceJudge) Fingerprint() (string, error) {
+	entries, err := os.ReadDir(v.Spec)
+	if err != nil {
+		return "", err
+	}
+	h := xxhash.New()
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) == ".tla" {
+			text, err := os.ReadFile(filepath.Join(v.Spec, e.Name()))
+			if err != nil {
+				return "", err
+			}
+			h.Write(text)
+		}
+	}
+	return fmt.Sprintf("%s, specification %016x", v.Tool.Build, h.Sum64()), nil
 }
 
 // Traces are validated in batches to amortize the start of TLC. The first batch has

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/output"
 )
 
 // Options say which module and configuration TLC checks, and how it is run.
@@ -215,18 +216,17 @@ type nopWriteCloser struct{ io.Writer }
 
 func (nopWriteCloser) Close() error { return nil }
 
+var keptKind = output.Beginning("the output of TLC", `(?s).*?`+messageFrame+`STARTMSG`)
+
 func (o Options) keepFile() (io.WriteCloser, error) {
 	if o.Keep == "" {
 		return nopWriteCloser{io.Discard}, nil
-	}
-	if err := os.MkdirAll(o.Keep, 0o777); err != nil {
-		return nil, err
 	}
 	name := o.Name
 	if name == "" {
 		name = strings.TrimSuffix(filepath.Base(o.Config), ".cfg")
 	}
-	return os.Create(filepath.Join(o.Keep, name+".txt"))
+	return output.Create(filepath.Join(o.Keep, name+".txt"), keptKind)
 }
 
 // decide derives the verdict from TLC's messages and exit code. A pass normally requires TLC's

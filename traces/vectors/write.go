@@ -1,11 +1,13 @@
 package vectors
 
 import (
+	"compress/gzip"
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 
-	"purgelab/internal/atomicfile"
+	"purgelab/internal/output"
 )
 
 // Written describes a suite that WriteSuite wrote; see Suite.
@@ -21,6 +23,12 @@ type Written struct {
 	Bytes      int64       `json:"bytes"`
 }
 
+// caseKind recognizes a compressed case by the module from which TLC computed it.
+var caseKind = output.Kind{Name: "a test vector", Matches: func(r io.Reader) bool {
+	text, err := gzip.NewReader(r)
+	return err == nil && output.Beginning("", `\{"#meta":\{"format":"ITF","source":"\w*Vectors\.tla"`).Matches(text)
+}}
+
 // WriteSuite writes the named suite into dir, one compressed file per case.
 func (g Generator) WriteSuite(ctx context.Context, name, dir string) (Written, error) {
 	suite, err := g.Generate(ctx, name)
@@ -34,7 +42,7 @@ func (g Generator) WriteSuite(ctx context.Context, name, dir string) (Written, e
 	}
 	for i, c := range suite.Cases {
 		file := filepath.Join(dir, FileName(name, i)+suffix)
-		if err := atomicfile.Write(file, c.WriteCompressed); err != nil {
+		if err := output.Write(file, caseKind, c.WriteCompressed); err != nil {
 			return out, err
 		}
 		info, err := os.Stat(file)

@@ -5,11 +5,11 @@ import (
 	"context"
 	"embed"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
 	"purgelab/internal/cmdline"
+	"purgelab/internal/output"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/report"
@@ -81,7 +81,7 @@ func (r recording) check(ctx context.Context, file string) (*contract.Report, er
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(file, data, 0o644); err != nil {
+	if err := output.Stream(file, output.CopyOf("the demo's recording", data), output.Bytes(data)); err != nil {
 		return nil, err
 	}
 	c, err := contract.Find(r.semantics)

@@ -3,9 +3,7 @@ package demo
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -309,9 +307,6 @@ func (d *demo) keep(ctx context.Context, s run.Settings) error {
 	}
 	name := fmt.Sprintf("%s-seed-%d", cluster, s.Seed)
 	dir := filepath.Join(d.Out, name)
-	if err := rundir.Clear(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
 	if err := rundir.Write(ctx, dir, r); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/run"
 )
 
@@ -109,10 +110,7 @@ func extract(r io.Reader, w *run.Sweep, seeds []uint64) error {
 }
 
 func writeFile(path string, r io.Reader) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	f, err := os.Create(path)
+	f, err := output.Create(path, output.Claimed) // by the sweep
 	if err != nil {
 		return err
 	}

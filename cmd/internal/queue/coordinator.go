@@ -53,7 +53,7 @@ type coordinator struct {
 }
 
 // Executor returns a function that runs the seeds of the sweep w on the queue's remote workers. w.Out
-// must be set. If w validates traces, the argument traces must be Fingerprint(w.Traces), so that the
+// must be set. If w validates traces, the argument traces must be w.Traces.Fingerprint(), so that the
 // workers can check that they have the same TLC and specification.
 func (q *Queue) Executor(w *run.Sweep, traces string) run.Executor {
 	return func(ctx context.Context, seeds iter.Seq[uint64], report func(*run.Outcome) error) error {

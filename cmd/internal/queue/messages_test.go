@@ -53,7 +53,7 @@ func TestJobsAreValidated(t *testing.T) {
 // The user runs a replay command where the coordinator ran, so it must not name a worker's files.
 func TestReplayHasTheFlagsOfTheCoordinator(t *testing.T) {
 	own := &run.TraceJudge{Spec: t.TempDir(), SpecFlag: "worker"}
-	fingerprint, err := Fingerprint(own)
+	fingerprint, err := own.Fingerprint()
 	require.NoError(t, err)
 	sent := &run.Sweep{Settings: run.Settings{Checker: "fast", Explore: true}, Traces: &run.TraceJudge{SpecFlag: "my spec"}}
 	data, err := encodeJob(header{version, "a", rand.Text()}, sent, fingerprint)

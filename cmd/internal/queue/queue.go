@@ -24,15 +24,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -65,7 +62,7 @@ type Options struct {
 	TLS *tls.Config
 	// Authentication uses the first of these that is set: CredentialsFile, Token, User with Password.
 	CredentialsFile, Token, User, Password string
-	// Build identifies the program; see ThisBuild. Workers and coordinator must agree on it.
+	// Build identifies the program; see batch.Build. Workers and coordinator must agree on it.
 	Build string
 	// Notify prints a line for the user. Calls may be concurrent.
 	Notify func(format string, args ...any)
@@ -179,21 +176,4 @@ func sleep(ctx context.Context, d time.Duration) {
 	case <-ctx.Done():
 	case <-time.After(d):
 	}
-}
-
-// ThisBuild identifies this build of purgelab by a hash of the running executable. The Git revision
-// would not be enough: it misses uncommitted changes, and many builds record none.
-func ThisBuild() (string, error) {
-	name, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := xxhash.New()
-	_, err = io.Copy(h, f)
-	return fmt.Sprintf("%016x", h.Sum64()), err
 }

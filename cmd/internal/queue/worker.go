@@ -9,14 +9,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
@@ -36,26 +34,6 @@ type Worker struct {
 	mu       sync.Mutex
 	sweep    string // ID of the sweep whose job is loaded
 	template run.Sweep
-}
-
-// Fingerprint returns a string that identifies the TLC version and the TLA+ modules with which v
-// validates traces. Equal builds of purgelab can differ in both, because both are read from disk.
-func Fingerprint(v *run.TraceJudge) (string, error) {
-	entries, err := os.ReadDir(v.Spec)
-	if err != nil {
-		return "", err
-	}
-	h := xxhash.New()
-	for _, e := range entries {
-		if filepath.Ext(e.Name()) == ".tla" {
-			text, err := os.ReadFile(filepath.Join(v.Spec, e.Name()))
-			if err != nil {
-				return "", err
-			}
-			h.Write(text)
-		}
-	}
-	return fmt.Sprintf("%s, specification %016x", v.Tool.Build, h.Sum64()), nil
 }
 
 // Run works on one sweep after another until ctx ends, and returns the number of runs that it
@@ -243,7 +221,7 @@ func (w *Worker) parseJob(data []byte) (sweep run.Sweep, err error) {
 	}
 	sweep.Traces = new(*validator)
 	sweep.Traces.SpecFlag = j.SpecFlag
-	own, err := Fingerprint(sweep.Traces)
+	own, err := sweep.Traces.Fingerprint()
 	if err == nil && own != j.Traces {
 		err = fmt.Errorf("it validates traces with %.100q, but this worker has %q", j.Traces, own)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"purgelab/cmd/internal/effects"
-	"purgelab/internal/atomicfile"
+	"purgelab/internal/output"
 	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
@@ -38,7 +38,7 @@ func Page(dirs []string) (report.Page, error) {
 func WritePage(file string, p report.Page) error {
 	v := run.Versions()
 	p.Footer = fmt.Sprintf("purgelab, revision %s, %s", v["purgelab"], v["go"])
-	return atomicfile.Write(file, func(w io.Writer) error { return report.Write(w, p) })
+	return output.Write(file, report.Kind, func(w io.Writer) error { return report.Write(w, p) })
 }
 
 // name is the title of the run in a report.

@@ -18,52 +18,20 @@ import (
 )
 
 // ReportFile is the name of the HTML report in the directory of a run or of the demo.
-const ReportFile = "report.html"
+const ReportFile = run.ReportFile
 
-// Files lists the files in dir that a run writes. It includes the HTML pages of the Porcupine
-// checker, which only earlier versions of purgelab wrote.
-func Files(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	fixed := []string{run.HistoryFile, run.TraceFile, run.PlanFile, run.ScriptFile, run.RecordFile, run.RejectedFile, ReportFile}
-	var out []string
-	for _, e := range entries {
-		if page, _ := filepath.Match("porcupine-p*.html", e.Name()); page || slices.Contains(fixed, e.Name()) {
-			out = append(out, filepath.Join(dir, e.Name()))
-		}
-	}
-	return out, nil
-}
-
-// CheckReusable returns an error if dir holds files of a run other than s, or run
-// files whose origin is unknown.
+// CheckReusable returns an error if dir holds files of a run other than s, or files that
+// run.CheckDir protects.
 func CheckReusable(dir string, s *run.Settings) error {
 	const remedy = "use an empty directory or --force"
-	files, err := Files(dir)
-	if err != nil || len(files) == 0 {
-		return err
+	if err := run.CheckDir(dir); err != nil {
+		return fmt.Errorf("%w; %s", err, remedy)
 	}
 	old, err := run.ReadRecord(dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s contains %s but no %s; %s", dir, filepath.Base(files[0]), run.RecordFile, remedy)
-	case err != nil:
-		return fmt.Errorf("%w; %s", err, remedy)
-	case old.Settings.Seed != s.Seed || !slices.Equal(old.Settings.Flags(), s.Flags()):
+	if err == nil && (old.Settings.Seed != s.Seed || !slices.Equal(old.Settings.Flags(), s.Flags())) {
 		return fmt.Errorf("%s contains a different run; %s\n  existing   %s\n  requested  %s", dir, remedy, old.Settings.Replay(), s.Replay())
 	}
 	return nil
-}
-
-// Clear removes the files of a run from dir and leaves all other files.
-func Clear(dir string) error {
-	files, err := Files(dir)
-	for _, f := range files {
-		err = errors.Join(err, os.Remove(f))
-	}
-	return err
 }
 
 // Write writes the files of a simulated run into dir.

@@ -4,17 +4,13 @@ package sweeps
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"hash/fnv"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"purgelab/internal/strictjson"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -34,35 +30,16 @@ func DefaultDir(s *run.Settings, from, to uint64, traces bool) string {
 // Prepare removes the results of an earlier sweep from dir. It keeps those of an
 // interrupted sweep, which then resumes, unless fresh is set.
 func Prepare(dir string, fresh bool) error {
-	state := filepath.Join(dir, "sweep.json")
-	raw, err := os.ReadFile(state)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
 	if !fresh {
-		var old run.Summary
-		if err := strictjson.DecodeOwn(raw, &old); err != nil {
-			return fmt.Errorf("%s: %w; remove the file or use --fresh", state, err)
+		old, err := run.ReadSweep(dir)
+		if err != nil {
+			return fmt.Errorf("%w; remove the file or use --fresh", err)
 		}
-		if slices.Contains(old.Done, false) && !old.Stopped {
+		if old == nil || slices.Contains(old.Done, false) && !old.Stopped {
 			return nil
 		}
 	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "seed-") || e.Name() == run.RunsFile {
-			if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
-				return err
-			}
-		}
-	}
-	return os.Remove(state)
+	return run.ClearSweep(dir)
 }
 
 // Checkers returns a phrase that says how many of a sweep's histories each linearizability checker

@@ -32,16 +32,16 @@ func TestPrepare(t *testing.T) {
 		state       string
 		fresh, kept bool
 	}{
-		{`{"runs":2,"done":[true,true]}`, false, false},
-		{`{"runs":1,"done":[true,false]}`, false, true},
-		{`{"runs":1,"done":[true,false]}`, true, false},
-		{`{torn`, true, false},
+		{`{"flags":[],"runs":2,"done":[true,true]}`, false, false},
+		{`{"flags":[],"runs":1,"done":[true,false]}`, false, true},
+		{`{"flags":[],"runs":1,"done":[true,false]}`, true, false},
+		{`{"flags":torn`, true, false},
 	} {
 		dir := sweep(tc.state)
 		require.NoError(t, Prepare(dir, tc.fresh))
 		_, err := os.Stat(filepath.Join(dir, "seed-3"))
 		require.Equal(t, tc.kept, err == nil)
 	}
-	require.ErrorContains(t, Prepare(sweep(`{torn`), false), "sweep.json")
+	require.ErrorContains(t, Prepare(sweep(`{"flags":torn`), false), "sweep.json")
 	require.NoError(t, Prepare(t.TempDir(), false))
 }

@@ -9,9 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/internal/atomicfile"
+	"purgelab/internal/output"
 	"purgelab/linearizability/run"
 )
+
+// generatedKind recognizes the trace of a simulated run, which can be generated again, by its replay command.
+var generatedKind = output.Beginning("the trace of a simulated run", `\{"format":"purgelab-trace",.*"replay":"purgelab run `)
 
 // Generated is a run whose trace Generate wrote.
 type Generated struct {
@@ -32,7 +35,7 @@ func Generate(ctx context.Context, s run.Settings, dir string) (*Generated, erro
 	}
 	file := filepath.Join(dir, fmt.Sprintf("trace-%d.ndjson", s.Seed))
 	before := checksum(file)
-	if err := atomicfile.Write(file, r.WriteTrace); err != nil {
+	if err := output.Write(file, generatedKind, r.WriteTrace); err != nil {
 		return nil, err
 	}
 	return &Generated{Result: r, File: file, Replaced: before != nil && !bytes.Equal(before, checksum(file))}, nil

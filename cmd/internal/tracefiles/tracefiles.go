@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"purgelab/impl/defect"
-	"purgelab/internal/atomicfile"
+	"purgelab/internal/output"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
@@ -37,13 +37,15 @@ type Written struct {
 	States      int    `json:"states,omitempty"`      // set for Selection.Cover
 }
 
+var behavioursKind = output.Beginning("a file of behaviours", `\{"format":"`+behaviours.Format+`"`)
+
 // WriteBehaviours writes behaviours of model m into dir and calls step after each.
 func WriteBehaviours(ctx context.Context, tool tlc.Tool, spec string, m models.Model, sel Selection, dir string, step func()) (Written, error) {
 	out := Written{File: filepath.Join(dir, m.Name+"-cover.ndjson")}
 	if !sel.Cover {
 		out = Written{File: filepath.Join(dir, fmt.Sprintf("%s-%d.ndjson", m.Name, sel.Seed)), Seed: sel.Seed}
 	}
-	err := atomicfile.Write(out.File, func(file io.Writer) error {
+	err := output.Write(out.File, behavioursKind, func(file io.Writer) error {
 		w := behaviours.NewWriter(file)
 		write := func(b *behaviours.Behaviour) error {
 			step()

@@ -54,10 +54,10 @@ type Search[C Candidate] struct {
 // test is saved there, so that a search with the same description resumes without repeating tests.
 func (s *Search[C]) Start(first C, stateFile, description string) (err error) {
 	s.Best, s.first, s.counted = first, first, map[string]bool{}
-	s.results, err = batch.Open[bool](stateFile, fmt.Sprintf("%s %s at revision %s", first.Key(), description, batch.Revision()))
+	s.results, err = batch.Open[bool](stateFile, fmt.Sprintf("%s %s by build %s", first.Key(), description, batch.Build()))
 	switch {
 	case errors.Is(err, batch.ErrUnusable):
-		return fmt.Errorf("minimize: %w; it was left by a different minimization, so remove it or choose another output path", err)
+		return fmt.Errorf("minimize: %w; it was left by a different minimization or build, so remove it or choose another output path", err)
 	case err != nil:
 		return fmt.Errorf("minimize: %w", err)
 	}

@@ -27,7 +27,7 @@ var (
 func few() Options {
 	return Options{
 		Subjects: []Subject{ordered, resets}, Classes: []faults.Class{faults.None, faults.PowerAll}, Runs: 6,
-		Versions: map[string]string{"purgelab": "this"},
+		Build: "this",
 	}
 }
 
@@ -90,10 +90,10 @@ func TestInterruptedAndResumed(t *testing.T) {
 	require.Equal(t, want, text(t, made(t, o)))
 	require.Equal(t, 2, before)
 
-	o.Versions = map[string]string{"purgelab": "another"}
+	o.Build = "another"
 	_, err = Make(context.Background(), o)
 	require.ErrorIs(t, err, ErrOther)
-	o.Versions, o.Runs = few().Versions, 7
+	o.Build, o.Runs = few().Build, 7
 	_, err = Make(context.Background(), o)
 	require.ErrorIs(t, err, ErrOther)
 	require.NoError(t, Clear(o.State))

@@ -20,9 +20,9 @@ type Options struct {
 	// Blocks that it lacks are run anyway. Models are checked for all blocks.
 	Base *Matrix
 	// State, if not empty, is a directory for the results of runs, from which an interrupted
-	// computation resumes. Results that were saved with other Versions are refused.
-	State    string
-	Versions map[string]string
+	// computation resumes. Results that were saved by another Build are refused.
+	State string
+	Build string
 	// Models checks the models of one block. If it is nil, TLC is not used.
 	Models func(context.Context, Subject, faults.Class) ([]*Model, error)
 	// Weaknesses are run in addition to the random faults.

@@ -3,11 +3,10 @@ package guarantee
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"purgelab/internal/batch"
+	"purgelab/internal/output"
 	"purgelab/linearizability/run/faults"
 )
 
@@ -24,7 +23,7 @@ func openState(o *Options) (*batch.Store[*Block], error) {
 	if o.State != "" {
 		file = filepath.Join(o.State, stateFile)
 	}
-	saved, err := batch.Open[*Block](file, fmt.Sprintf("--runs %d by build %v", o.Runs, o.Versions))
+	saved, err := batch.Open[*Block](file, fmt.Sprintf("--runs %d by build %s", o.Runs, o.Build))
 	switch {
 	case errors.Is(err, batch.ErrUnusable):
 		return nil, fmt.Errorf("matrix: %w: %w", err, ErrOther)
@@ -38,7 +37,7 @@ func blockKey(s Subject, c faults.Class) string { return s.Name() + ": " + strin
 
 // Clear removes the saved results of runs from dir.
 func Clear(dir string) error {
-	if err := os.Remove(filepath.Join(dir, stateFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := output.Remove(filepath.Join(dir, stateFile), batch.Kind); err != nil {
 		return fmt.Errorf("matrix: %w", err)
 	}
 	return nil

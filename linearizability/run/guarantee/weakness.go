@@ -6,12 +6,12 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 
 	"purgelab/internal/cmdline"
+	"purgelab/internal/output"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 )
@@ -45,15 +45,12 @@ func WritePlans(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
 	for _, e := range entries {
 		text, err := plans.ReadFile("weaknesses/" + e.Name())
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, e.Name()), text, 0o644); err != nil {
+		if err := output.Stream(filepath.Join(dir, e.Name()), output.CopyOf("the built-in fault plan", text), output.Bytes(text)); err != nil {
 			return err
 		}
 	}

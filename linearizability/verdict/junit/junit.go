@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/verdict"
 )
 
@@ -46,6 +47,9 @@ type problem struct {
 	Type    string `xml:"type,attr"`
 	Message string `xml:"message,attr"`
 }
+
+// Kind recognizes the reports of purgelab's commands.
+var Kind = output.Beginning("a JUnit report of purgelab", `<\?xml .*\n<testsuites>\s*<testsuite name="purgelab `)
 
 // Write writes the cases as one JUnit test suite. An undecided case is written as an error, because
 // CI servers show a skipped one as a success.

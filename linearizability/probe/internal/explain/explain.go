@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"sync"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/decide/reduce"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
@@ -125,7 +126,7 @@ func (x *Explainer) write(d *bugreport.Directory, s *reduce.Suspect, shrunk *red
 	if s.Run.InSearch {
 		f.Run = cmp.Or(shrunk.Run, s.Run)
 	}
-	err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(r.Script, []byte(triage.Comments(&f.Failure, r)+shrunk.Steps.String()), 0o644))
+	err := errors.Join(os.MkdirAll(dir, 0o755), output.WriteFile(r.Script, []byte(triage.Comments(&f.Failure, r)+shrunk.Steps.String())))
 	if run := cmp.Or(shrunk.Run, s.Run); err == nil && (shrunk.Run != nil || run.History != d.History) {
 		shown, err = bugreport.Create(filepath.Join(dir, result.ReplayDir), run, cmp.Or(d.Owner, d.Output))
 	}

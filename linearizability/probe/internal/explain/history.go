@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"time"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/shrink"
@@ -43,7 +43,7 @@ func reduceHistory(ctx context.Context, p *bugreport.Directory) {
 		err = write(&text, small)
 	}
 	if err == nil {
-		err = os.WriteFile(p.Path(result.ReducedFile), text.Bytes(), 0o644)
+		err = output.WriteFile(p.Path(result.ReducedFile), text.Bytes())
 	}
 	if err != nil {
 		p.Warn("could not reduce the history (purgelab minimize has no time limit): %v", err)

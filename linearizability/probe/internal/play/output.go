@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play/runner"
@@ -144,8 +144,7 @@ func (o *Output) Guard(f func() error) error {
 
 func (o *Output) logPanic(e *adapter.InternalError) {
 	name := filepath.Join(o.dir, result.LogsDir, PanicLog)
-	_ = os.MkdirAll(filepath.Dir(name), 0o755) // OpenFile reports the error
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := output.Append(name, output.Claimed)
 	if err == nil {
 		_, err = o.secrets.Own.WriteString(f, e.Error()+"\n"+string(e.Stack))
 		err = errors.Join(err, f.Close())

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"purgelab/internal/cmdline"
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/fault"
 )
 
@@ -34,6 +35,7 @@ var probeFiles = []string{File, HistoryFile, ReducedFile, ReportFile, LogsDir, S
 // probe and the page of an earlier search, and only if force is set. That search's scripts stay, because the
 // probe may be replaying one.
 func Claim(dir string, force bool) error {
+	var earlier []string
 	for _, name := range probeFiles {
 		if !has(dir, name) {
 			continue
@@ -47,24 +49,25 @@ func Claim(dir string, force bool) error {
 		if name == FaultsFile {
 			continue // this file marks a probe's directory, and is truncated below
 		}
-		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-			return err
-		}
+		earlier = append(earlier, filepath.Join(dir, name))
+	}
+	if err := output.RemoveClaimed(earlier...); err != nil {
+		return err
 	}
 	if err := os.MkdirAll(filepath.Join(dir, LogsDir), 0o755); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	return os.WriteFile(filepath.Join(dir, FaultsFile), nil, 0o644)
+	return output.WriteFile(filepath.Join(dir, FaultsFile), nil)
 }
 
 // Remove removes the files of a probe, and its directory unless that holds others.
 func Remove(dir string) error {
 	for _, name := range probeFiles {
-		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+		if err := output.RemoveClaimed(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
-	_ = os.Remove(dir) // fails if the user has put a file there
+	output.RemoveIfEmpty(dir) // not if the user has put a file there
 	return nil
 }
 
@@ -75,7 +78,7 @@ func has(dir, name string) bool {
 
 // AppendFaults adds events to the FaultsFile of a claimed directory.
 func AppendFaults(dir string, events ...fault.Event) error {
-	f, err := os.OpenFile(filepath.Join(dir, FaultsFile), os.O_WRONLY|os.O_APPEND, 0)
+	f, err := output.Append(filepath.Join(dir, FaultsFile), output.Claimed)
 	if err != nil {
 		return err
 	}

@@ -1,12 +1,13 @@
 package result
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"purgelab/internal/output"
 )
 
 // SearchFile holds the summary of a search. Each probe or script that it keeps has a directory beside it.
@@ -51,10 +52,7 @@ func ClaimSearch(dir string, force bool) error {
 			return err
 		}
 	}
-	if err := os.Remove(page); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return nil
+	return output.Remove(page, output.Claimed)
 }
 
 // Within reports whether a file lies below the directory of one of the probes of the search in out.

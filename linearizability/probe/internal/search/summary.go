@@ -7,12 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide"
@@ -138,5 +138,5 @@ func (s *search) save(b outcome.Basis) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(r.Out, result.SearchFile), append(text, '\n'), 0o644)
+	return output.WriteFile(filepath.Join(r.Out, result.SearchFile), append(text, '\n'))
 }

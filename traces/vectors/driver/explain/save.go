@@ -12,6 +12,7 @@ import (
 
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/internal/excerpt"
+	"purgelab/internal/output"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/inject"
@@ -50,9 +51,9 @@ func (k *Kind) Save(dir string) error {
 	report := k.String() + "\n" + strings.Join(instructions(k.Shortest, split), "\n") + "\n"
 	k.Saved = dir
 	return errors.Join(
-		os.WriteFile(filepath.Join(dir, "before.jsonl"), before.Bytes(), 0o666),
-		os.WriteFile(filepath.Join(dir, "after.jsonl"), after.Bytes(), 0o666),
-		os.WriteFile(filepath.Join(dir, "report.txt"), []byte(report), 0o666),
+		output.WriteFile(filepath.Join(dir, "before.jsonl"), before.Bytes()),
+		output.WriteFile(filepath.Join(dir, "after.jsonl"), after.Bytes()),
+		output.WriteFile(filepath.Join(dir, "report.txt"), []byte(report)),
 	)
 }
 

@@ -7,13 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/output"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/explain/group"
@@ -57,7 +57,7 @@ func WriteFiles(p *Directory) error {
 	p.Result.Warnings = p.Warnings()
 	text, err := json.MarshalIndent(p.Result, "", "  ")
 	if err == nil {
-		err = os.WriteFile(p.Path(result.File), append(text, '\n'), 0o644)
+		err = output.WriteFile(p.Path(result.File), append(text, '\n'))
 	}
 	return errors.Join(err, reportErr)
 }
@@ -89,7 +89,7 @@ func WriteReproduction(dir string, shown *Directory, v check.Violation, r *resul
 }
 
 func (f *failure) write(dir string) error {
-	return errors.Join(WritePage(dir, f.failurePage()), os.WriteFile(filepath.Join(dir, result.BugFile), f.markdown(), 0o644))
+	return errors.Join(WritePage(dir, f.failurePage()), output.WriteFile(filepath.Join(dir, result.BugFile), f.markdown()))
 }
 
 // checkCommand returns "" if the probe has failed in a way that a check of its history would not show.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 )
@@ -31,18 +32,18 @@ func Create(dir string, r *play.Recording, owner *play.Output) (*Directory, erro
 		return d, err
 	}
 	for name, text := range r.Logs {
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, result.LogsDir, name), text, 0o644))
+		err = errors.Join(err, output.WriteFile(filepath.Join(dir, result.LogsDir, name), text))
 	}
 	if r.History != nil {
 		d.Result.Check = result.CheckCommand(dir)
-		err = errors.Join(err, os.WriteFile(d.Path(result.HistoryFile), r.Text, 0o644))
+		err = errors.Join(err, output.WriteFile(d.Path(result.HistoryFile), r.Text))
 	}
 	return d, errors.Join(err, result.AppendFaults(dir, r.Result.Faults...))
 }
 
 // WriteScript writes the text of a script that has not been shrunk, and then calls WriteFiles.
 func (d *Directory) WriteScript(text string) error {
-	return errors.Join(os.WriteFile(d.Path(result.ScriptFile), []byte(text), 0o644), WriteFiles(d))
+	return errors.Join(output.WriteFile(d.Path(result.ScriptFile), []byte(text)), WriteFiles(d))
 }
 
 // Path returns the path of a file in the directory.

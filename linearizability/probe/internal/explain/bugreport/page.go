@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
@@ -22,7 +22,7 @@ func WritePage(dir string, page report.Page) error {
 	if err := report.Write(&html, page); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, result.ReportFile), html.Bytes(), 0o644)
+	return output.WriteFile(filepath.Join(dir, result.ReportFile), html.Bytes())
 }
 
 func (f *failure) failurePage() report.Page {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
@@ -35,7 +35,7 @@ type driver struct {
 
 // drive records the history of the probe's script or workload in its output directory. Its topic must exist.
 func (p *Probe) drive(ctx context.Context, nodes *Deployment) error {
-	history, err := os.Create(p.Path(result.HistoryFile))
+	history, err := output.Create(p.Path(result.HistoryFile), output.Claimed)
 	if err != nil {
 		return err
 	}

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
@@ -42,12 +42,12 @@ func (p *Probe) recordTopics(ctx context.Context, nodes *Deployment) (err error)
 	for _, e := range faults {
 		p.RecordFault(e)
 	}
-	err = errors.Join(p.Incomplete, os.WriteFile(p.Path(result.HistoryFile), p.recorded, 0o644))
+	err = errors.Join(p.Incomplete, output.WriteFile(p.Path(result.HistoryFile), p.recorded))
 	p.recorded = nil
 	for i, other := range b.Probes[1:] {
 		name := fmt.Sprint("topic-", i+2)
 		file := filepath.Join(result.LogsDir, name+".jsonl")
-		if err := os.WriteFile(p.Path(file), other.recorded, 0o644); err != nil {
+		if err := output.WriteFile(p.Path(file), other.recorded); err != nil {
 			return err
 		}
 		if p.FirstTopicOnly {

@@ -1,0 +1,162 @@
+package run
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"purgelab/internal/output"
+)
+
+// This file writes and clears run directories. Their run.json shows that purgelab wrote the other
+// files, and has checksums of the two that users may edit.
+
+// ReportFile is the HTML report that commands add to a run directory.
+const ReportFile = "report.html"
+
+// storedRecord is the content of run.json.
+type storedRecord struct {
+	*Record
+	// Checksums holds those of PlanFile and ScriptFile. Earlier releases wrote none.
+	Checksums map[string]string `json:"checksums,omitempty"`
+}
+
+// Write creates the run directory with run.json, history.jsonl, trace.ndjson, the fault
+// plan and the workload. The last two can be edited and passed to --faults and --workload.
+// Write replaces an earlier run if CheckDir allows it.
+func (r *Result) Write(dir string) error {
+	if err := CheckDir(dir); err != nil {
+		return err
+	}
+	return r.replace(dir)
+}
+
+// replace writes the run into a directory whose run files may be removed.
+func (r *Result) replace(dir string) error {
+	rec, err := r.Record()
+	if err != nil {
+		return err
+	}
+	if err := ClearDir(dir); err != nil {
+		return err
+	}
+	stored := storedRecord{rec, map[string]string{}}
+	type file struct {
+		name  string
+		write func(io.Writer) error
+	}
+	// run.json precedes the large files, so that a killed command leaves a directory that CheckDir accepts.
+	files := []file{
+		{PlanFile, stored.summing(PlanFile, r.Plan.Write)},
+		{ScriptFile, stored.summing(ScriptFile, r.writeWorkload)},
+		{RecordFile, stored.write},
+		{HistoryFile, r.WriteHistory},
+		{TraceFile, r.WriteTrace},
+	}
+	if r.Rejection != "" {
+		files = append(files, file{RejectedFile, output.Bytes(r.Rejection)})
+	}
+	for _, f := range files {
+		path := filepath.Join(dir, f.name)
+		if r.wasReadFrom(f.name, path) {
+			stored.Checksums[f.name] = "input" // matches no contents, so CheckDir protects the file
+			continue
+		}
+		if err := output.Stream(path, output.Claimed, f.write); err != nil {
+			return fmt.Errorf("run: %s: %w", f.name, err)
+		}
+	}
+	return nil
+}
+
+// wasReadFrom reports whether the run's plan or workload came from the file to which it would be written.
+func (r *Result) wasReadFrom(name, path string) bool {
+	return (name == PlanFile || name == ScriptFile) && output.IsInput(path)
+}
+
+func (s storedRecord) summing(name string, write func(io.Writer) error) func(io.Writer) error {
+	return func(w io.Writer) error {
+		h := xxhash.New()
+		err := write(io.MultiWriter(w, h))
+		s.Checksums[name] = fmt.Sprintf("%016x", h.Sum64())
+		return err
+	}
+}
+
+func (s storedRecord) write(w io.Writer) error {
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	return e.Encode(s)
+}
+
+// DirFiles lists the files of dir that have the names of a run's files, except for the command's inputs.
+// It includes the pages of the Porcupine checker, which only earlier releases wrote.
+func DirFiles(dir string) ([]string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, &output.Error{Err: err}
+	}
+	fixed := []string{HistoryFile, TraceFile, PlanFile, ScriptFile, RecordFile, RejectedFile, ReportFile}
+	var files []string
+	for _, e := range entries {
+		page, _ := filepath.Match("porcupine-p*.html", e.Name())
+		if path := filepath.Join(dir, e.Name()); (page || slices.Contains(fixed, e.Name())) && !output.IsInput(path) {
+			files = append(files, path)
+		}
+	}
+	return files, nil
+}
+
+// CheckDir returns an error if writing a run to dir would replace a file that purgelab did not write,
+// or a plan or workload that was edited since.
+func CheckDir(dir string) error {
+	files, err := DirFiles(dir)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	stored, err := readStored(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return output.Refuse("%s contains %s but no %s", dir, filepath.Base(files[0]), RecordFile)
+	case err != nil:
+		return &output.Error{Err: err}
+	case stored.Digest == "":
+		return output.Refuse("%s is not the record of a run", filepath.Join(dir, RecordFile))
+	}
+	for _, file := range files {
+		if want, ok := stored.Checksums[filepath.Base(file)]; ok && checksum(file) != want {
+			return output.Refuse("%s has been edited, so it is not replaced", file)
+		}
+	}
+	return nil
+}
+
+// checksum returns the hash of a file, or "" if it cannot be read.
+func checksum(file string) string {
+	f, err := os.Open(file)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	h := xxhash.New()
+	if _, err := io.Copy(h, f); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%016x", h.Sum64())
+}
+
+// ClearDir removes the DirFiles of dir. The caller has called CheckDir, or has the user's consent.
+func ClearDir(dir string) error {
+	files, err := DirFiles(dir)
+	for _, f := range files {
+		err = errors.Join(err, output.Remove(f, output.Claimed))
+	}
+	return err
+}
