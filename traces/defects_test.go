@@ -73,7 +73,7 @@ func met(t *testing.T, design, defect, property string) *run.Result {
 			}
 		}
 	}
-	t.Fatalf("no run violates %s: replay with: purgelab sweep --seeds 1..200 %s", property, strings.Join(s.Flags(), " "))
+	t.Fatalf("no run violates %s: replay with: purgelab sweep --seeds 1..200 --explore=false %s", property, strings.Join(s.Flags(), " "))
 	return nil
 }
 

@@ -66,7 +66,7 @@ explains errors and summaries.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab spec check --tier demo
-  purgelab sweep --explore --seeds 1..100
+  purgelab sweep --seeds 1..100
   purgelab trace generate --explore --seed 381 --out out/traces
   purgelab probe nats --exhaustive --known track-record`,
 		Args:          rejectUnknownCommand,

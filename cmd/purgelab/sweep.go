@@ -43,13 +43,14 @@ output directory gets one line per run in runs.jsonl and a run directory for eac
 that did not pass. Runs that fail the same check are
 grouped, and each group shows its shortest run, with the path of its HTML page.
 
-Without --seeds, this is the default sweep, --explore --seeds ` + defaultSeeds + `, which takes
-about a minute on two cores. Each seed chooses a design, a variant and all other
-settings that no flag fixes. With --seeds alone, every setting has its default, so
-there are no faults.
+The default sweep, of seeds ` + defaultSeeds + `, takes about a minute on two cores. A sweep
+explores unless --faults or --vary is given: each seed chooses a design, a variant and
+all other settings that no flag fixes. With --faults alone, the other settings have
+their defaults. So they have in the command that replays a rejected trace,
+--seeds N..N --traces.
 
-A run in which no request gets a reply is counted apart. With --explore, so is a run
-whose violations all have a documented cause, such as floors that differ. Neither
+A run in which no request gets a reply is counted apart. If the sweep explores, so is a
+run whose violations all have a documented cause, such as floors that differ. Neither
 passes, and neither fails the sweep.
 
 The summary counts purges that removed messages, retries after a fresh append,
@@ -69,19 +70,21 @@ Exit codes: 0 pass, 1 a property is violated, 2 a run is undecided or
 was not executed, 3 bad usage.`,
 		Example: `  purgelab sweep
   purgelab sweep --fail-fast
-  purgelab sweep --explore --seeds 10001..30000
+  purgelab sweep --seeds 10001..30000
   purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
   purgelab sweep --seeds 1..2000 --faults power --defect marker-no-dirsync
   purgelab sweep --seeds 1..200 --faults all --ops 60 --traces
   purgelab sweep --seeds 1..1000000 --vary --queue nats://localhost:4222`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if given := cmd.Flags().Changed; !given("seeds") {
-				seeds, f.explore = defaultSeeds, f.explore || !given("explore") && !given("vary")
-			}
 			from, to, err := parseSeeds(seeds)
 			if err != nil {
 				return err
+			}
+			// Settings.Replay omits the default --faults, and run directories have stored its commands.
+			replaysTrace := withTraces && seeds == fmt.Sprintf("%d..%[1]d", from)
+			if given := cmd.Flags().Changed; !given("explore") {
+				f.explore = !given("faults") && !given("vary") && !replaysTrace
 			}
 			s, err := f.settings(cmd)
 			if err != nil {
@@ -142,7 +145,7 @@ was not executed, 3 bad usage.`,
 			if err != nil {
 				return err
 			}
-			warnOneSeed(cmd, seeds, from, &s)
+			warnOneSeed(cmd, seeds, from)
 			warnUncaught(cmd, &s, sum.Verdict(), &sum.Effects)
 			if left := len(sum.Done) - sum.Runs; left > 0 && !sum.Stopped {
 				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", plural(left, "run"))}
@@ -150,8 +153,9 @@ was not executed, 3 bad usage.`,
 			return exitWith(sum.Verdict().ExitCode())
 		},
 	}
-	cmd.Flags().StringVar(&seeds, "seeds", "", "inclusive range of seeds, `A..B` (default: "+defaultSeeds+", with --explore)")
+	cmd.Flags().StringVar(&seeds, "seeds", defaultSeeds, "inclusive range of seeds, `A..B`")
 	f.add(cmd)
+	cmd.Flag("faults").DefValue = "" // each seed chooses
 	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of parallel runs (default: one per core)")
 	cmd.Flags().StringVar(&out, "out", "", "`directory` for saved progress and runs that did not pass (default: out/sweep-*)")
 	cmd.Flags().BoolVar(&withTraces, "traces", false, "also validate the trace of every run with TLC")
@@ -215,18 +219,11 @@ func parseSeeds(arg string) (from, to uint64, err error) {
 }
 
 // warnOneSeed points out that --seeds N is one seed, because it reads like a count.
-func warnOneSeed(cmd *cobra.Command, arg string, seed uint64, s *run.Settings) {
+func warnOneSeed(cmd *cobra.Command, arg string, seed uint64) {
 	if strings.Contains(arg, "..") || seed < 2 {
 		return
 	}
-	without, explore := "", ""
-	if s.Faults == string(faults.None) {
-		without = ", without faults"
-		if !cmd.Flags().Changed("faults") {
-			explore = " --explore"
-		}
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --seeds %d ran only seed %[1]d%s; for %[1]d seeds, use --seeds 1..%[1]d%[3]s\n", seed, without, explore)
+	fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --seeds %d ran only seed %[1]d; for %[1]d seeds, use --seeds 1..%[1]d\n", seed)
 }
 
 // writePages writes the HTML page of the shortest run of each group of failures, and returns the paths
@@ -312,20 +309,9 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 	if len(groups) > 0 {
 		fmt.Fprintf(&b, "replay %s\n", groups[0].Cheapest.Replay)
 	}
-	if of.Faults == string(faults.None) && s.Verdict() == verdict.Pass {
-		fmt.Fprintln(&b, noFaultsNote(of))
-	}
 	fmt.Fprintf(&b, "verdict %s: %s\n", s.Verdict(), runCounts(s))
 	_, err := w.Write(b.Bytes())
 	return err
-}
-
-// noFaultsNote qualifies the pass of a sweep whose runs had no fault plan.
-func noFaultsNote(of *run.Settings) string {
-	if of.Vary || of.Tune != "" { // some parameters are faults of their own
-		return "the fault profile was none; --explore without --faults lets each seed choose one"
-	}
-	return "no faults were injected; --explore lets each seed choose its faults and settings, as the default sweep does"
 }
 
 // printGroup summarizes runs that did not pass for the same probable cause. It prints how many there
