@@ -73,8 +73,8 @@ func TestPoliciesThatShowNothing(t *testing.T) {
 	_, err = p.Run(context.Background())
 	require.NoError(t, err)
 	require.Equal(t, 91, made)
-	require.NoError(t, os.WriteFile(filepath.Join(p.Out, part[0].Name(), stateFile), []byte("{torn"), 0o644))
-	require.ErrorContains(t, p.Clear(false), "ordered-1-persisted-persisted: sweep.json")
+	require.NoError(t, os.WriteFile(filepath.Join(p.Out, part[0].Name(), stateFile), []byte(`{"flags":torn`), 0o644))
+	require.ErrorContains(t, p.Clear(false), "ordered-1-persisted-persisted/sweep.json")
 	require.NoError(t, p.Clear(true))
 	require.NoDirExists(t, filepath.Join(p.Out, part[0].Name()))
 }

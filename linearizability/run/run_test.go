@@ -247,10 +247,10 @@ func TestSweepGoesOnWhereItStopped(t *testing.T) {
 	w.Resumed = func(done int) { require.Equal(t, 20, done) }
 	_, err = w.Run(context.Background())
 	require.NoError(t, err)
-	rest.Versions["purgelab"] = "another"
+	rest.Build = "another"
 	require.NoError(t, w.save(rest))
 	_, err = w.Run(context.Background())
-	require.ErrorContains(t, err, "was started by revision another")
+	require.ErrorContains(t, err, "was started by another build")
 }
 
 func TestBadSettings(t *testing.T) {

@@ -119,14 +119,14 @@ func (w *Sweep) resume() (*Summary, error) {
 		Flags: w.Settings.Flags(), Versions: Versions(), From: w.From, To: w.To,
 		Traces: w.Traces != nil, Done: make([]bool, w.To-w.From+1), Faults: map[faults.Kind]int{}, Checkers: map[string]int{},
 	}
-	if w.Out == "" {
-		return fresh, nil
-	}
 	inputs, err := w.hashInputs()
 	if err != nil {
 		return nil, fmt.Errorf("sweep: %w", err)
 	}
 	fresh.Build, fresh.Inputs = batch.Build(), inputs
+	if w.Out == "" {
+		return fresh, nil
+	}
 	old, err := ReadSweep(w.Out)
 	const remedy = "start over with --fresh, or choose another directory"
 	switch {
