@@ -186,13 +186,15 @@ func (t *table) readLine() error {
 		t.notes.count(repeatedHeaders)
 		return nil
 	case cells[t.process].Text == nemesis && (!isFunction(cells[t.f].Text) || jsonl.IsNemesisEvent(strings.ToLower(cells[t.f].Text))):
-		return t.nemesisRow(cells)
+		return cmp.Or(t.nemesisRow(cells), t.countEvent(&cells[0], &operation.Op{}))
 	}
-	err := t.readOperation(cells)
-	if err == nil && t.rows.unended {
+	if err := t.readOperation(cells); err != nil {
+		return err
+	}
+	if t.rows.unended {
 		t.noteUnendedRow()
 	}
-	return err
+	return t.countEvent(&cells[0], &t.ops[len(t.ops)-1])
 }
 
 func namesColumn(cell form.Value, column string) bool {

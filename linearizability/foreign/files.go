@@ -52,7 +52,7 @@ const estimateFrom = 1 << 14
 func (r *Reader) nextCapacity() int {
 	n := len(r.ops)
 	if n < estimateFrom || r.file == nil || r.file.Progress() == 0 {
-		return max(2*n, 1)
+		return min(max(2*n, 1), maxOperations+1)
 	}
-	return min(max(int(1.3*float64(n)/r.file.Progress()), n+n/4), 64*n)
+	return min(max(int(1.3*float64(n)/r.file.Progress()), n+n/4), 64*n, maxOperations+1)
 }

@@ -1,6 +1,7 @@
 package foreign
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -93,6 +94,11 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 			return fields.About("index", err)
 		}
 	}
+	return cmp.Or(r.jepsenValue(e, m.kind, v, value, seek), r.countJepsenEvent(v, e))
+}
+
+// jepsenValue reads the fields of the event v that depend on its function. Either of them may be nil.
+func (r *Reader) jepsenValue(e *jepsenEvent, kind history.Type, v, value, seek *form.Value) error {
 	switch e.f {
 	case "assign":
 		e.assigned = r.keys(value)
@@ -103,7 +109,7 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 		if value != nil && value.Kind == form.Seq {
 			return r.microOps(value, &e.steps)
 		}
-		if m.kind == history.Invoke || m.kind == history.OK {
+		if kind == history.Invoke || kind == history.OK {
 			return fields.Where(v, "value").Errorf("value: expected a list of [:send k v] and [:poll]")
 		}
 	}

@@ -10,12 +10,12 @@
 // An event may have 1,000,000 values and 100 levels of nesting, and a table 16,384 columns and 100 title rows.
 // The contract event of a minimized history has the field excerpt, whose values are those of broker.Excerpt.
 //
-// A probe records a write that overlaps a recreate-topic once for the old partition and once for the new
-// one. The second copy has a negative process number, because a process runs one operation at a time.
+// A process number may be negative, as in stored probe histories that have a write once for each life of a topic.
 package foreign
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -69,6 +69,7 @@ type Reader struct {
 	restrictions []Restriction
 	ambiguities  []Ambiguity
 	kafkaNames   bool
+	size         size
 
 	decoder    fields.Decoder
 	marks      blocks[mark]
@@ -123,7 +124,9 @@ func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	case format == CSV:
 		err = r.readTable(b)
 	case format == Purgelab:
-		err = jsonl.NewReader(in, &r.decoder).Each(r.jsonLine)
+		err = jsonl.NewReader(in, &r.decoder).Each(func(e *jsonl.Event) error {
+			return cmp.Or(r.jsonLine(e), r.countEvent(e.Object, &e.Op))
+		})
 	case format != Jepsen:
 		return fmt.Errorf("format %q: expected one of %v", format, Formats)
 	case isJSON(head(b)):

@@ -24,3 +24,16 @@ func TestCompactFieldsAtEachWindowBoundary(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkJSON reads lines of a history with compactFields and without it.
+func BenchmarkJSON(b *testing.B) {
+	line := `{"process":3,"type":"ok","f":"poll","value":{"records":[{"at":"1:17","payload":"m4711"}],"start":0},"time":1234567}` + "\n"
+	compact := strings.Repeat(line, 10_000)
+	for name, text := range map[string]string{"compact": compact, "spaced": strings.ReplaceAll(compact, `":`, `" :`)} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				require.NoError(b, NewJSON(strings.NewReader(text)).Each(func(*Value) error { return nil }))
+			}
+		})
+	}
+}
