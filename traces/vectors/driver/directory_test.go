@@ -245,7 +245,7 @@ func TestEqualDisksAreRecoveredOnce(t *testing.T) {
 // stuck is an adapter that keeps a file open, and then replies no more. It writes its process ID and its directory.
 const stuck = `
 read hello; echo '{"result":"ok","suites":["purge"],"features":["directory"]}'
-read open; dir=${open#*'"dir":"'}; dir=${dir%%'"'*}
+read open || exit; dir=${open#*'"dir":"'}; dir=${dir%%'"'*}
 exec 3>"$dir/file"
 echo "$$ $dir" >"$0.tmp"; mv "$0.tmp" "$0"
 exec sleep 600`

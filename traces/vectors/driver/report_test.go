@@ -62,3 +62,10 @@ func TestLogThatCannotDeleteUndoesNoRemoval(t *testing.T) {
 	report := runAndCompare(t, "010", "1000000 lazy never-deletes", vectors.ExactDeletion, vectors.FailedFsync)
 	require.Empty(t, report.Kinds, report.String())
 }
+
+func TestSyncfsMakesDataDurable(t *testing.T) {
+	report := runSegmentLog(t, "010", "40 calls-syncfs")
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, play.Held, status(report, vectors.DurableRemoval))
+	require.Equal(t, play.VerdictFail, runSegmentLog(t, "010", "40 calls-syncfs unsynced-roll").Verdict)
+}

@@ -68,6 +68,8 @@ type Process struct {
 	output  *os.File
 	replies *bufio.Reader
 	stderr  *lastWrites
+	// launch starts the process, unless it is nil.
+	launch func(*exec.Cmd) error
 	// FillingBytes is the room that a reply has for the messages of a filling.
 	FillingBytes int
 
@@ -166,7 +168,12 @@ func (p *Process) start() error {
 		cmd.Stderr = io.MultiWriter(stderr, p.Stderr)
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that the children of a script end with it
-	if err := powerfs.BetweenMounts(cmd.Start); err != nil {
+	if p.launch != nil {
+		err = p.launch(cmd)
+	} else {
+		err = powerfs.BetweenMounts(cmd.Start)
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
@@ -175,6 +182,12 @@ func (p *Process) start() error {
 	conn, err := output.SyscallConn()
 	p.pipe.connect(conn)
 	return err
+}
+
+// RestartWith ends the process, and lets a function start all later ones. nil restores the usual start.
+func (p *Process) RestartWith(launch func(*exec.Cmd) error) {
+	p.Close()
+	p.launch = launch
 }
 
 // Close ends the adapter's input, and kills it unless it exits soon.

@@ -96,6 +96,9 @@ func Mount(log client.Adapter, declared client.Declaration, traits *Traits) (*Di
 	} else if err != nil {
 		return nil, fmt.Errorf("mounting the driver's disk: %w", err)
 	}
+	if process, ok := log.(*client.Process); ok {
+		process.RestartWith(host.Start) // so that its sync and syncfs reach the disks
+	}
 	return &Directory{log: log, declared: declared, host: host, traits: traits, threads: newThreads(log, &traits.Concurrent)}, nil
 }
 
@@ -123,6 +126,9 @@ func (d *Directory) Close(ctx context.Context) error {
 		if ctx.Err() == nil {
 			_ = d.closeLog(ctx, i) // the results are complete
 		}
+	}
+	if process, ok := d.log.(*client.Process); ok {
+		process.RestartWith(nil)
 	}
 	return d.host.Close()
 }

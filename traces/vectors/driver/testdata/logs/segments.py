@@ -24,6 +24,7 @@ SWITCHES = {
     "never-deletes": "A deletion removes nothing, and answers with the start 0.",
     "lazy": "Only a checkpoint syncs a record, so appends are not durable.",
     "kills-only": "Nothing is synced, and the adapter declares that. A long record takes several writes.",
+    "calls-syncfs": "Every fsync is a syncfs.",
     # Bugs.
     "repairs-in-place": "The recovery renames a torn segment, and writes its intact records to a new one.",
     "ignores-checkpoint-error": "With `lazy`, a checkpoint succeeds although its fsync has failed.",
@@ -45,6 +46,15 @@ SEGMENT_SIZE = int(sys.argv[1])
 ON = frozenset(sys.argv[2:])
 Object = dict[str, Any]
 Record = list[Any]  # the start, the offset of a batch, its messages, and any new generation and bookmark
+
+
+def fsync(fd: int) -> None:
+    if "calls-syncfs" not in ON:
+        return os.fsync(fd)
+    import ctypes  # it would slow the start of every other log
+
+    if ctypes.CDLL(None, use_errno=True).syncfs(fd) != 0:
+        raise OSError(ctypes.get_errno(), "syncfs")
 
 
 class Log:
@@ -107,7 +117,7 @@ class Log:
 
     def sync(self) -> None:
         if "kills-only" not in ON:
-            os.fsync(self.fd)
+            fsync(self.fd)
 
     def checkpoint(self) -> None:
         try:
@@ -130,7 +140,7 @@ class Log:
     def sync_directory(self) -> None:
         fd = os.open(self.directory, os.O_RDONLY)
         try:
-            os.fsync(fd)
+            fsync(fd)
         finally:
             os.close(fd)
 
