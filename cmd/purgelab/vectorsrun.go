@@ -108,6 +108,8 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	// The lists of earlier releases may have the adapter's arguments in their calls.
+	options.Known = options.Known.WithCalls(client.NewRedactor(command).Call)
 	// Like probe, this command survives a second interrupt, because it must stop its adapters and unmount its disks.
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()

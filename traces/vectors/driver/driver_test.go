@@ -248,7 +248,9 @@ func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
 
 func TestExitNamesTheCauseBeforeAStackDump(t *testing.T) {
 	const script = `exec 3>&1 >&2; echo starting; echo 'panic: disk on fire'; yes 'goroutine 7 [select]:' | head -n 2000; exit 2`
-	process := &client.Process{Command: []string{"sh", "-c", script}, Timeout: time.Minute}
+	file := filepath.Join(t.TempDir(), "adapter.sh") // the error would lack the words of an argument
+	require.NoError(t, os.WriteFile(file, []byte(script), 0o600))
+	process := &client.Process{Command: []string{"sh", file}, Timeout: time.Minute}
 	_, err := client.Hello(t.Context(), process)
 	require.ErrorContains(t, err, ": panic: disk on fire")
 	require.NotContains(t, err.Error(), "goroutine")

@@ -68,6 +68,8 @@ type Process struct {
 	output  *os.File
 	replies *bufio.Reader
 	stderr  *lastWrites
+	// redactor is for all text of the adapter that a report may quote.
+	redactor Redactor
 	// launch starts the process, unless it is nil.
 	launch func(*exec.Cmd) error
 	// FillingBytes is the room that a reply has for the messages of a filling.
@@ -109,9 +111,11 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 	var reply adapter.Reply
 	// jsonv1 has the rules of encoding/json, and decodes the view of a filling five times as fast.
 	if err := jsonv1.Unmarshal(line, &reply); err != nil {
-		cause := fmt.Sprintf("%v, in the line %s; other output belongs on standard error", err, excerpt.Name(string(bytes.TrimSpace(line))))
+		text := excerpt.Name(p.redactor.Text(string(bytes.TrimSpace(line))))
+		cause := fmt.Sprintf("%s, in the line %s; other output belongs on standard error", p.redactor.Text(err.Error()), text)
 		return adapter.Reply{}, &ProtocolError{request.Do, cause}
 	}
+	reply.Why, reply.Call = p.redactor.Text(reply.Why), p.redactor.Call(reply.Call)
 	return reply, nil
 }
 
@@ -177,6 +181,7 @@ func (p *Process) start() error {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
+	p.redactor = NewRedactor(p.Command)
 	p.replies = bufio.NewReaderSize(&p.pipe, 1<<20)
 	p.pid.Store(int64(cmd.Process.Pid))
 	conn, err := output.SyscallConn()
@@ -207,7 +212,7 @@ func (p *Process) end(grace time.Duration) *ExitError {
 	// The process is not reaped yet, so its ID still names its group.
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 	_ = p.cmd.Wait() // ProcessState has the outcome
-	exit := &ExitError{p.cmd.ProcessState.String(), p.stderr.cause()}
+	exit := &ExitError{p.cmd.ProcessState.String(), p.redactor.Text(p.stderr.cause())}
 	p.pid.Store(0)
 	p.cmd = nil
 	return exit

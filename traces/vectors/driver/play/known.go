@@ -85,6 +85,16 @@ func ReadKnown(file string) (Known, error) {
 	return known, nil
 }
 
+// WithCalls returns the list with other names for its calls.
+func (k Known) WithCalls(rename func(call string) string) Known {
+	entries := Known{}
+	for entry := range k {
+		entry.call = rename(entry.call)
+		entries[entry] = true
+	}
+	return entries
+}
+
 // WriteKnown lists every failure of the outcomes that is not waived. Their runs must have had Options.ListsFailures.
 func WriteKnown(w io.Writer, outcomes ...Outcome) error {
 	var lines []string
