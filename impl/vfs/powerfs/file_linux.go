@@ -144,8 +144,10 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 		data = data[:(len(data)+1)/2]
 	}
 	end := offset + int64(len(data))
-	if !c.WriteBack {
-		end = f.disk.fitting(f.attributes, offset, end)
+	if fitting := f.disk.fitting(f.attributes, offset, end); !c.WriteBack {
+		end = fitting
+	} else if fitting < end {
+		f.disk.overdrawn = true
 	}
 	if fits := end - offset; fits < int64(len(data)) {
 		f.disk.refuse()

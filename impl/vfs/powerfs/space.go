@@ -13,12 +13,14 @@ import (
 // a name nor an open handle. crashfs.Capacity cannot do this, because crashfs sees neither fallocate nor those handles.
 //
 // The disk does not charge for the extent tree of a fragmented file, or for the further pages of a large directory. It
-// takes a store to a mapping even if it is full, where ext4 would send SIGBUS.
+// takes a store to a mapping even if it is full, where ext4 would send SIGBUS; see Overdrawn.
 
 // space is the part of a Disk that limits its size. The disk's lock guards it.
 type space struct {
 	capacity int64 // in bytes; 0 means no limit
 	refused  []Call
+	// overdrawn is set once a store to a mapping has needed a page that was not free.
+	overdrawn bool
 	// handles counts the open handles of each file.
 	handles map[*attributes]int
 }
@@ -45,6 +47,13 @@ func (d *Disk) TakeRefused() (calls []Call) {
 	defer d.mu.Unlock()
 	calls, d.refused = d.refused, nil
 	return calls
+}
+
+// Overdrawn reports whether the disk has taken a store to a mapping without room for it. Host.WriteBack passes on the latest stores.
+func (d *Disk) Overdrawn() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.overdrawn
 }
 
 func (d *Disk) usedPages() (used int64) {

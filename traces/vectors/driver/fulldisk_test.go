@@ -97,9 +97,15 @@ func TestReplicaNeedsItsReserveOnAFullDisk(t *testing.T) {
 	}
 }
 
-func TestReportSaysThatAMappingNeverFindsTheDiskFull(t *testing.T) {
+func TestStoreToAHoleOfTheFullDiskGivesNoVerdict(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	report := runCommand(t, stored(t, "delete-records-013"), onAFullDisk(), recordLog(t, "maps")...)
-	require.Contains(t, report.String(), "; the full disk has refused no store to a mapping")
+	o := onAFullDisk(vectors.FailedFsync)
+	report := runCommand(t, stored(t, "delete-records-013"), o, recordLog(t, "maps")...)
+	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
+	require.Contains(t, report.Undecided[0], "SIGBUS")
+	require.Equal(t, play.Undecided, status(report, vectors.OpensWhenFull))
+
+	report = runCommand(t, stored(t, "delete-records-013"), o, recordLog(t, "maps allocates-mapping")...)
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 }

@@ -15,9 +15,10 @@ import (
 func TestKafkaLog(t *testing.T) {
 	suite.E2E(t, "kafka")
 	kafka := realLog{
-		sample:   []int{36, 114, 120, 491},
-		stride:   128,
-		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		sample:    []int{36, 114, 120, 491},
+		mapsHoles: true,
+		stride:    128,
+		whenFull:  []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
 		fullBugs: []recordedBug{{
 			row: "A restart empties a partition", shownBy: 36,
 			violates: []vectors.Guarantee{vectors.Messages},

@@ -51,6 +51,8 @@ type realLog struct {
 	fullBugs []recordedBug
 	// hangsWhenFull is set if some requests on the full disk last until their timeout, which is then shorter.
 	hangsWhenFull bool
+	// mapsHoles is set if the log stores to a sparse mapping there, which leaves the run undecided.
+	mapsHoles bool
 }
 
 // A recordedBug is a row of docs/bugs/README.md.
@@ -168,7 +170,12 @@ func (l realLog) checkFullDisk(t *testing.T, cases []play.Case, adapter []string
 	defer process.Close()
 	report := run(t, cases, o, process)
 	t.Log(report)
-	require.Empty(t, report.Undecided)
+	if l.mapsHoles {
+		require.Len(t, report.Undecided, 1)
+		require.Contains(t, report.Undecided[0], "SIGBUS")
+	} else {
+		require.Empty(t, report.Undecided)
+	}
 	for _, g := range l.whenFull {
 		require.Equal(t, play.Waived, status(report, g), g)
 	}

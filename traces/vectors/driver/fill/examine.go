@@ -14,8 +14,6 @@ import (
 type Examination struct {
 	// StoresElsewhere is set if the log keeps messages outside its directory, where no fault reaches them.
 	StoresElsewhere bool
-	// Maps is set if the log has stored to a mapping.
-	Maps bool
 	// Filling is nil if short messages fill a segment, or if the driver has filled none. Unfilled then says why not.
 	Filling  *Filling
 	Unfilled string
@@ -28,7 +26,7 @@ func Examine(ctx context.Context, d *inject.Directory, suite string, segmentLimi
 	if w.storesElsewhere() {
 		return Examination{StoresElsewhere: true}
 	}
-	found := Examination{Maps: d.Maps()}
+	var found Examination
 	f, err := (&filler{writer: w}).find(segmentLimit)
 	if err == nil {
 		found.Filling = f

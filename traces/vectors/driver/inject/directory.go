@@ -1,6 +1,7 @@
 package inject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,6 +82,8 @@ type Observation struct {
 	CreatedFile, FreedFile bool
 	// NoRoom names the calls that a full disk has refused.
 	NoRoom string
+	// Overdrawn is set if a store to a mapping has found no room on that disk, which has taken it nevertheless.
+	Overdrawn bool
 	// RaisedStart is set if a deletion has raised the log's start, although a wrapper hides that in the reply.
 	RaisedStart bool
 	// Transcript ends with the request.
@@ -157,7 +160,8 @@ func (d *Directory) Ask(ctx context.Context, q adapter.Request, at Aim) (adapter
 		d.latest.CreatedFile, d.latest.FreedFile = !judge.Subset(after, before), !judge.Subset(before, after)
 	}
 	if m := d.machines[q.Replica]; m.capacity > 0 && q.Do != adapter.Limit {
-		d.latest.NoRoom = callNames(m.disk.TakeRefused())
+		err = cmp.Or(err, d.host.WriteBack())
+		d.latest.NoRoom, d.latest.Overdrawn = callNames(m.disk.TakeRefused()), m.disk.Overdrawn()
 	}
 	d.latest.Transcript = d.transcript
 	return reply, d.latest, err

@@ -68,9 +68,6 @@ func (d *Directory) Transcript() []SentRequest { return d.transcript }
 // Declared returns the adapter's declaration.
 func (d *Directory) Declared() client.Declaration { return d.declared }
 
-// Maps reports whether the log has stored to a mapping.
-func (d *Directory) Maps() bool { return d.traits.maps.Load() || d.host.WasMapped() }
-
 // RestartAdapter ends an adapter that has failed to take a long message. That may have overflowed a buffer of its own,
 // after which its replies would no longer match the requests. The next request starts it again.
 func (d *Directory) RestartAdapter(ctx context.Context) {

@@ -28,6 +28,8 @@ type evidence struct {
 	freedWithFaults bool
 	// rolledFilling is set if an op or a checkpoint has created a file in a run on a filling.
 	rolledFilling bool
+	// overdrawn is set if the full disk has taken a store to a mapping without room for it.
+	overdrawn bool
 
 	afterCrash map[site][]string // the recoveries of each run with a process crash
 }

@@ -45,9 +45,6 @@ func (r *Outcome) addGaps(s *schedule) {
 	if slices.ContainsFunc(r.Guarantees, untested) {
 		add("full-disk-removal", "no removal has freed a full disk", "a removal on the full disk: none frees space on a disk with room either, or the log does not open")
 	}
-	if s.options.FullDisk && s.Maps {
-		add("full-disk-mappings", "the full disk has refused no store to a mapping", "stores to a mapping on the full disk: it takes them all, where ext4 can send SIGBUS")
-	}
 	if r.FileSystem == "" || !s.classesCovered {
 		return
 	}

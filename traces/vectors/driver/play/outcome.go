@@ -73,7 +73,7 @@ const (
 	Waived    Status = "waived"
 	NotTested Status = "not tested"
 	// Undecided means that the run has found no violation, but has ended before each class of calls had its faults, or
-	// has found another bug and left out calls.
+	// has found another bug and left out calls, or has had a full disk that differs from a real one.
 	Undecided Status = "undecided"
 )
 
@@ -136,6 +136,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	// A bug can violate further guarantees at the other calls of its class.
 	hasBug := slices.ContainsFunc(failures, func(f Failure) bool { return !slices.Contains(o.Waive, f.Guarantee) })
 	decided := s.classesCovered && (s.finished || !hasBug)
+	overdrawn := some(results, func(c *caseResult) bool { return c.overdrawn })
 	for _, g := range guarantees {
 		if !o.FullDisk && NeedsFullDisk(g) {
 			continue
@@ -143,7 +144,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 		unbroken := Undecided
 		if s.classesCovered && (tested[g] == 0 || !canHold(g, results, s.StoresElsewhere)) {
 			unbroken = NotTested
-		} else if decided {
+		} else if decided && !(overdrawn && NeedsFullDisk(g)) {
 			unbroken = Held
 		}
 		r.addGuarantee(g, tested[g], unbroken, failures, o)
@@ -156,6 +157,10 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	r.addGaps(s)
 	if s.StoresElsewhere {
 		r.Undecided = append(r.Undecided, "the log serves a message that its directory does not hold, so no fault reaches its data; open must read everything from dir")
+	}
+	if overdrawn {
+		r.Undecided = append(r.Undecided, "the log has stored to a hole of a mapped file on the full disk, where ext4 sends SIGBUS and the driver's disk cannot; "+
+			"allocate the file before mapping it")
 	}
 	for _, f := range faults {
 		r.Faults = append(r.Faults, FaultCount{f.name, injected[f], f.missing(declared)})

@@ -111,6 +111,7 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen inject.
 	}
 	r.noteFiles(request, seen)
 	r.startRose = r.startRose || seen.RaisedStart
+	r.overdrawn = r.overdrawn || seen.Overdrawn
 	if len(seen.Calls) > len(r.stepCalls[r.step]) {
 		r.stepCalls[r.step] = seen.Calls
 	}

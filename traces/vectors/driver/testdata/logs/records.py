@@ -22,6 +22,7 @@ SWITCHES = {
     "writes-hint": "Each op rewrites a file that nothing reads or syncs.",
     "hints-before-fsync": "Each op rewrites that file between its write and its fsync.",
     "maps": "The records are stored to a mapping of a sparse file of 64 MiB.",
+    "allocates-mapping": "With `maps`, the log allocates that file.",
     # Bugs.
     "never-syncs": "The log makes no fsync.",
     "acks-before-fsync": "A thread begins the fsync after the reply.",
@@ -89,12 +90,14 @@ class Log:
             if os.listdir(directory + "/run"):
                 raise OSError("stale marker")
         self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if "maps-with-dsync" in ON else 0))
-        data = os.read(self.fd, 1 << 16)
+        data = os.read(self.fd, 1 << 19)  # all that a test stores, but not the whole of a sparse file
         self.replay(data)
         if self.size < len(data):
             self.repair()
         if "maps" in ON:
             os.ftruncate(self.fd, 64 << 20)
+            if "allocates-mapping" in ON:
+                os.posix_fallocate(self.fd, 0, 64 << 20)
             self.mapping = mmap.mmap(self.fd, 0)
         if "counts-records" in ON:
             self.compare_end()
