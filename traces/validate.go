@@ -31,7 +31,7 @@ type Options struct {
 	Timeout time.Duration // for each TLC process; 0 means none
 	Keep    string        // if set, a directory that keeps the generated modules and TLC's output
 	Batch   int           // the most steps for one TLC process; 0 means 100,000
-	Part    int           // the most steps of one piece for one TLC process; 0 means 16,384
+	Part    int           // the most steps of one piece for one TLC process; 0 means up to 262,144
 	// Progress, if set, receives the number of finished steps and the total. Calls do not overlap.
 	Progress func(done, all int)
 
@@ -43,10 +43,13 @@ type Options struct {
 // is negligible.
 const defaultBatch = 100000
 
-// defaultPart is the maximum number of steps of one replica or group that one TLC run validates. The
-// limit keeps a long trace from overflowing TLC's stack. The next run resumes from the state that TLC
-// printed, so the report is the same as from a single run.
-const defaultPart = 16384
+// A replica's or a group's steps are validated in parts, for progress and to bound TLC's memory. Each run resumes from
+// the state that the last has printed, so the report is the same as from a single run. That state grows with the
+// trace, so the parts grow too, from firstPart to largestPart steps.
+const (
+	firstPart   = 1 << 15
+	largestPart = 1 << 18
+)
 
 // Limit is the default timeout that the commands give one TLC process.
 const Limit = 10 * time.Minute
@@ -197,12 +200,12 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 
 // cut returns the end index (exclusive) of the next slice of j.steps for TLC to validate. The slice
 // starts at j.from. j holds the trace of one replica or group, and a long one is validated over
-// several TLC runs so that TLC's stack does not overflow.
+// several TLC runs.
 func (v *validator) cut(j *job) int {
 	if v.o.cut != nil {
 		return v.o.cut(j)
 	}
-	return min(j.from+cmp.Or(v.o.Part, defaultPart), len(j.steps))
+	return min(j.from+cmp.Or(v.o.Part, min(max(3*j.from, firstPart), largestPart)), len(j.steps))
 }
 
 // batch validates the next steps of each job in a single TLC process. If TLC reaches no verdict, for

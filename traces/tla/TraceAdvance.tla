@@ -6,7 +6,7 @@
 
    Advance has no transfer module, so this one restates Transfer for its disk.
    An install leaves a checkpoint and everything that it covers, all durable. *)
-EXTENDS Advance, TraceData
+EXTENDS Advance, TraceData, TraceShortcut
 
 VARIABLES
     piece, cursor,
@@ -307,16 +307,16 @@ TraceNext ==
    except that TakeReclaim changes disk.gone without moving the cursor. *)
 TraceView == <<piece, cursor, disk.gone>>
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<vars, piece, cursor, stage, compacted>>
+TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<vars, piece, cursor, stage, compacted>>
 
 -----------------------------------------------------------------------------
 (* An invariant that always holds and only prints: DONE when a piece or part is
-   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   accepted, and otherwise the cursor. TraceGoesOn is TRUE
    for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
-    ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
+    ELSE PrintT(<<"STEP", piece, cursor>>)
 
 (* The actions of Advance and of a transfer that are enabled, whatever the next
    event is. *)

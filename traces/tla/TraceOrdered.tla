@@ -19,7 +19,7 @@
    Ops that the replica never received enter the log when it starts to download
    a snapshot that covers them (CommitElsewhere). TraceLogs holds those ops, and
    the snapshot must equal their result. *)
-EXTENDS Transfer, TraceData
+EXTENDS Transfer, TraceData, TraceShortcut
 
 VARIABLES piece, cursor
 
@@ -181,6 +181,9 @@ TakeCheckpoint ==
     /\ StateAndGenMatch
     /\ Beside
 
+(* No power loss in a trace undoes a removal, so the directory's contents are dropped. *)
+TraceRemoveDir(d, g) == [d EXCEPT !.dirs = [h \in DOMAIN @ \ {g} |-> @[h]], !.gone = @ \cup {g}]
+
 (* The event gives the generation of a removed file. The first removal in an old
    generation counts as the removal of its whole directory, and later ones are
    stuttering steps of Ordered. So is the removal of a segment of the current
@@ -190,7 +193,7 @@ TakeReclaim ==
     /\ MayWrite
     /\ IF E.g = mem.gen THEN 0 < Using.ckpt.start /\ E.o <= Using.ckpt.start /\ UNCHANGED vars
        ELSE IF E.g \in Directories(disk) /\ disk.marker.st = "complete" THEN Reclaim(E.g)
-       ELSE E.g < mem.gen /\ E.g \in DOMAIN disk.dirs /\ UNCHANGED vars
+       ELSE E.g < mem.gen /\ (E.g \in DOMAIN disk.dirs \/ E.g \in disk.gone) /\ UNCHANGED vars
     /\ StateMatches
     /\ UNCHANGED <<peers, transfer, ghost_installs>>
 
@@ -325,16 +328,16 @@ TraceNext ==
    of a cleanup identify it. *)
 TraceView == <<piece, cursor, IF Cleaning THEN <<cleanup.synced, Undoable(disk)>> ELSE <<>> >>
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<all, piece, cursor>>
+TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<all, piece, cursor>>
 
 -----------------------------------------------------------------------------
 (* An invariant that always holds and only prints: DONE when a piece or part is
-   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   accepted, and otherwise the cursor. TraceGoesOn is TRUE
    for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
-    ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
+    ELSE PrintT(<<"STEP", piece, cursor>>)
 
 (* The actions of the specification that are enabled, whatever the next event
    is. An op that is not yet in the log may be any op. The guards of StageState
@@ -374,7 +377,7 @@ Told ==
              [up |-> up, now |-> mem, disk |-> BootState(disk),
               marker |-> disk.marker, front |-> Front(disk),
               held |-> journal.held, dropped |-> journal.first, agreed |-> Len(log), stage |-> stage,
-              dirs |-> IF InPlace THEN "one" ELSE DOMAIN disk.dirs,
+              dirs |-> IF InPlace THEN "one" ELSE DOMAIN disk.dirs \cup disk.gone,
               next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],
              Enabled>>)
 =============================================================================

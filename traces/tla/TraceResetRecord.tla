@@ -10,7 +10,7 @@
    shares with it, and o selects the entry of TraceLogs with the ops above that
    floor. Those ops are taken from a replica with the same floor, because an
    op's effect depends on its generation. *)
-EXTENDS TransferReset, TraceData
+EXTENDS TransferReset, TraceData, TraceShortcut
 
 VARIABLES piece, cursor
 
@@ -403,16 +403,16 @@ TraceNext ==
    cursor. *)
 TraceView == <<piece, cursor, Len(log), KeysWithFiles>>
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<all, piece, cursor>>
+TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<all, piece, cursor>>
 
 -----------------------------------------------------------------------------
 (* An invariant that always holds and only prints: DONE when a piece or part is
-   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   accepted, and otherwise the cursor. TraceGoesOn is TRUE
    for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
-    ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
+    ELSE PrintT(<<"STEP", piece, cursor>>)
 
 (* The actions of the specification that are enabled, whatever the next event
    is, for any op, bookmark or snapshot. Some guards are restated; see

@@ -14,7 +14,7 @@
    previous state, and its replay is left out of the events. A snapshot of an op
    is the sender's state after that op in its current generation, which
    pastStates records. *)
-EXTENDS TransferResetGroup, TraceGroupRules, TraceData, TLC
+EXTENDS TransferResetGroup, TraceGroupRules, TraceData, TraceShortcut, TLC
 
 VARIABLES
     piece, cursor,
@@ -314,16 +314,16 @@ TraceNext ==
 (* Each state has at most one successor, so the piece and cursor identify it. *)
 TraceView == <<piece, cursor>>
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<vars, traceVars>>
+TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<vars, traceVars>>
 
 -----------------------------------------------------------------------------
 (* An invariant that always holds and only prints: DONE when a piece or part is
-   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   accepted, and otherwise the cursor. TraceGoesOn is TRUE
    for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
-    ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
+    ELSE PrintT(<<"STEP", piece, cursor>>)
 
 (* The replica of the current event. *)
 Replica == IF cursor <= Len(Events) THEN E.r ELSE 1

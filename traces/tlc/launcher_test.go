@@ -52,7 +52,7 @@ func compileLauncher(t *testing.T, sources []string, comment string) []byte {
 	w := zip.NewWriter(&jar)
 	files, err := fs.Glob(os.DirFS(classes), "purgelab/*.class")
 	require.NoError(t, err)
-	for _, file := range append(files, "PurgelabMarks.class") {
+	for _, file := range append(files, "PurgelabMarks.class", "tlc2/overrides/TLCOverrides.class") {
 		class, err := os.ReadFile(filepath.Join(classes, file))
 		require.NoError(t, err)
 		entry, err := w.Create(file)
