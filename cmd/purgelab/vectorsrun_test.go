@@ -103,7 +103,7 @@ func TestVectorsWithoutFUSENameTheAlternative(t *testing.T) {
 	}
 	dir := t.TempDir()
 	driver := startChild(t, dir, []string{"TMPDIR=" + dir}, append(withoutFUSE, runStuckAdapter(t)...)...)
-	require.Equal(t, exitUsage, driver.exitCode())
+	require.Equal(t, exitUndecided, driver.exitCode())
 	require.Contains(t, driver.stderr.String(), "needs FUSE on Linux")
 	require.Contains(t, driver.stderr.String(), `see "Adapters with their own faults"`)
 	left, err := os.ReadDir(dir)

@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
+	"purgelab/internal/output"
 	"purgelab/linearizability/verdict"
 )
 
@@ -152,9 +153,11 @@ func (p *Policies) Clear(fresh bool) error {
 		}
 	}
 	for _, s := range p.Sweeps() {
-		if err := ClearSweep(filepath.Join(p.Out, s.Name())); err != nil {
+		dir := filepath.Join(p.Out, s.Name())
+		if err := ClearSweep(dir); err != nil {
 			return err
 		}
+		output.RemoveIfEmpty(dir)
 	}
 	return nil
 }

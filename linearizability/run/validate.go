@@ -29,7 +29,7 @@ type TraceJudge struct {
 // Fingerprint returns a string that identifies the TLC version and the TLA+ modules with which v
 // validates traces. Equal builds of purgelab can differ in both, because both are read from disk.
 func (v *TraceJudge) Fingerprint() (string, error) {
-	entries, err := os.ReadDir(v.Spec)
+	entries, err := os.ReadDir(filepath.Clean(v.Spec))
 	if err != nil {
 		return "", err
 	}

@@ -127,9 +127,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 	for _, p := range parameters {
 		tune := tuning{p.name: p.varied[len(p.varied)-1]}
 		if tune[p.name] == 0 {
-			tune[p.name] = slices.Max(p.values(&Settings{Explore: true}))
+			tune[p.name] = slices.Max(p.values(&Settings{Explore: true}, tuning{"failovers": 1}))
 		}
-		if p.name == "sessions" {
+		if p.name == "sessions" || p.name == "plane-compact-ops" {
 			tune[p.name] = 2
 		}
 		messages := "persisted"
@@ -158,7 +158,7 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 
 func TestBadTuning(t *testing.T) {
 	for tune, want := range map[string]string{
-		"speed=1":               "expected NAME=NUMBER with one of the names async-fsync,",
+		"speed=1":               "expected NAME=NUMBER with one of the names failovers,",
 		"keys=1,":               "expected NAME=NUMBER",
 		"keys":                  "expected a number from 1 to 1000",
 		"keys=-1":               "expected a number from 1 to 1000",

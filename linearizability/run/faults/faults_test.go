@@ -61,7 +61,7 @@ func TestClassesUseTheirKinds(t *testing.T) {
 	for _, k := range Kinds {
 		if k.spec().draw.weight > 0 {
 			require.Positive(t, seen[Rare][k], k)
-		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers
+		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect && k != RotAtRest { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers, RotAtRest
 			require.Positive(t, seen[All][k], k)
 		}
 		require.Equal(t, k.Forgets(), seen[Memory][k] > 0 && k != Partition && k != ProcessCrash && k != PowerLoss && k != CrashAt, k)

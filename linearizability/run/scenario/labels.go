@@ -19,7 +19,7 @@ var labelGroups = []struct{ suffixes, stems []string }{
 			"checkpoint.segments", "engine.open.dirsync", "flat.open.dirsync",
 			"journal.append.undo", "journal.append.write", "journal.cut.dirsync",
 			"journal.cut.remove", "journal.cut.truncate", "journal.open.dirsync",
-			"journal.open.prove", "journal.open.prove-sync", "journal.open.sync", "journal.reclaim",
+			"journal.open.sync", "journal.reclaim",
 			"journal.roll.create", "journal.roll.dirsync", "journal.roll.room", "journal.roll.sync",
 			"journal.roll.sync-old", "journal.roll.trim", "journal.roll.write", "journal.sync",
 			"overflow.discard", "overflow.open.dirsync", "overflow.reclaim",
@@ -60,6 +60,12 @@ var labelGroups = []struct{ suffixes, stems []string }{
 		suffixes: []string{".truncate", ".sync"},
 		stems: []string{
 			"bookmark.cut", "segment.cut",
+		},
+	},
+	{ // Journal.writeProof
+		suffixes: []string{"", "-sync", "-undo"},
+		stems: []string{
+			"journal.open.prove", "journal.prove",
 		},
 	},
 	{ // engine.Clear
