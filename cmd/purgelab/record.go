@@ -21,7 +21,6 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/kafkarecord"
 	"purgelab/linearizability/probe"
-	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
 )
 
@@ -42,8 +41,9 @@ func newRecordKafkaCmd() *cobra.Command {
 		Use:   "kafka --bootstrap HOST:PORT --out FILE [-- COMMAND...]",
 		Short: "Record Kafka's clients through a proxy, and check the history",
 		Long: fmt.Sprintf(`Listen as a proxy for a Kafka-compatible cluster, and write its clients' requests to a
-history. At the end, read every partition and commit that they have used, and check
-the history as 'purgelab check' does. Every client that writes must use the proxy.
+history. Read back their records and commits before each request that removes some, and
+at the end. Then check the history as 'purgelab check' does. A pass accounts for every
+acknowledged write. A change that bypasses the proxy counts as the broker's.
 
 Without a command, print the proxy's address, and record until Ctrl-C. With one, record
 until it exits. The command gets the address in the variable %s, in
@@ -76,7 +76,9 @@ Exit codes: 0 pass, 1 the history is not linearizable, 2 undecided, 3 bad usage.
 	completeChoices(cmd, "sasl", f.mechanism)
 	fs.StringSliceVar(&f.Allow, "allow", nil, "behaviours to tolerate besides those that the recording needs, as for 'purgelab check'")
 	completeList(cmd, "allow", contract.OptionNames())
-	fs.DurationVar(&f.Patience, "settle-timeout", 10*time.Second, "how long the final read may make no progress")
+	fs.DurationVar(&f.Patience, "settle-timeout", 10*time.Second, "how long the final read may make no progress, and a removal may wait for the read before it")
+	fs.DurationVar(&f.MaxDeletionDelay, "max-purge-delay", 0,
+		"how long a broker may serve a deleted topic (default "+contract.DefaultDeletionDelay+", and no bound if a broker may have been cut off)")
 	fs.DurationVar(&f.timeout, "timeout", 2*time.Minute, "time limit per partition of the check (0 leaves only the limit on search steps)")
 	f.junit.add(cmd)
 	return cmd
@@ -143,7 +145,7 @@ func (f *recordCommand) run(cmd *cobra.Command, args []string) error {
 		return undecidedError("no request to a partition was recorded: %s", cause)
 	}
 	var text strings.Builder
-	line, err := f.check(cmd, &text, summary)
+	line, err := f.check(cmd, &text)
 	if err != nil {
 		return err
 	}
@@ -181,11 +183,7 @@ func (f *recordCommand) record(cmd *cobra.Command, args []string) (kafkarecord.S
 	failure := f.serve(cmd, args, recorder.Address())
 	ctx, stop := untilNextInterrupt(cmd)
 	defer stop()
-	summary, err := recorder.Finish(ctx)
-	if failure != nil {
-		summary.Errors = append(summary.Errors, failure.Error())
-	}
-	return summary, err
+	return recorder.Finish(ctx, failure)
 }
 
 // untilNextInterrupt returns a context that the interrupt which has ended the recording does not cancel.
@@ -211,8 +209,8 @@ func (f *recordCommand) serve(cmd *cobra.Command, args []string, address string)
 	return err
 }
 
-// check checks the history as 'purgelab check' does without flags, and adds the recorder's summary.
-func (f *recordCommand) check(cmd *cobra.Command, text io.Writer, summary kafkarecord.Summary) (*checkLine, error) {
+// check checks the history as 'purgelab check' does without flags.
+func (f *recordCommand) check(cmd *cobra.Command, text io.Writer) (*checkLine, error) {
 	defaults := &cobra.Command{}
 	check := checkCommand{checker: addChecker(defaults), timeout: f.timeout}
 	check.add(defaults)
@@ -220,23 +218,9 @@ func (f *recordCommand) check(cmd *cobra.Command, text io.Writer, summary kafkar
 	ctx, stop := untilNextInterrupt(cmd)
 	defer stop()
 	defaults.SetContext(ctx)
-	check.amend = func(r *contract.Report) {
-		for _, o := range summary.Omissions {
-			r.NotJudged = append(r.NotJudged, contract.NotJudged{Promise: o.What, Why: o.Why})
-		}
-		if len(summary.Errors) > 0 && r.Total.Verdict == verdict.Pass {
-			r.Total.Verdict, r.Total.Reason, r.Evidence = verdict.Undecided, summary.Errors[0], nil
-		}
-	}
 	line, err := check.check(defaults, text, []string{f.Out}, "")
-	if err != nil {
-		return nil, err
+	if err == nil && line.Account != nil {
+		fmt.Fprintf(text, "  %s\n", line.Account)
 	}
-	for _, failure := range summary.Errors {
-		fmt.Fprintf(text, "  error: %s\n", failure)
-	}
-	if line.Verdict == verdict.Fail {
-		fmt.Fprintf(text, "  this verdict assumes that no client changed these topics or groups except through the recorder\n")
-	}
-	return line, nil
+	return line, err
 }

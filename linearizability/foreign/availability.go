@@ -9,7 +9,7 @@ import (
 	"purgelab/model/operation"
 )
 
-// Availability is what a history records about the causes of its failed requests.
+// Availability is what a history records about its failed requests, and about those that it lacks.
 type Availability struct {
 	// FaultFree lists, in order, the periods that the history declares to have no active fault.
 	FaultFree []Period
@@ -22,6 +22,9 @@ type Availability struct {
 	// GaveUp holds, by the Line of an operation of unknown outcome, the logical time of the last event before its
 	// client stopped waiting. It lacks the operations that were still pending when the recording ended.
 	GaveUp map[int]int64
+	// Recorded is history.Declaration.Recorded, and Omissions lists what the recorder has left out.
+	Recorded  bool
+	Omissions []Omission
 }
 
 // Period holds the logical times after From, up to and including To. To is operation.Never if the
@@ -133,6 +136,7 @@ func (r *Reader) availability() (a Availability) {
 		}
 	}
 	a.Undeclared, a.ErrorReplies = len(a.FaultFree) == 0, r.errorReplies()
+	a.Recorded, a.Omissions = r.declared != nil && r.declared.Recorded, r.omissions()
 	return a
 }
 

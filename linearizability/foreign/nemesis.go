@@ -16,7 +16,7 @@ import (
 // These are the names that a history file uses for the fault injector's process (Jepsen's nemesis) and
 // for its events, which describe the test and are not operations. Every event of that process counts as
 // a fault, except "fault-free" and "settled" (all faults are healed), "fence" (earlier requests can no longer take
-// effect), "contract" (declares what to check) and "omitted" (operations were left out).
+// effect), "contract" (declares what to check), "omitted" (operations were left out) and those of topicevents.go.
 const (
 	nemesis       = jsonl.Nemesis
 	settledEvent  = "settled"
@@ -49,6 +49,8 @@ func (r *Reader) nemesisLine(v *form.Value) error {
 	f, value := fields.Where(v, "f").Text, fields.Where(v, "value")
 	if f == contractEvent {
 		return r.declare(value)
+	} else if isTopicEvent(f) {
+		return r.topicEvent(v, f)
 	}
 	time := fields.Where(v, "time")
 	if before := value.Get("before"); f == fenceEvent && before != nil && before.Kind != form.Nil {
@@ -124,7 +126,7 @@ func (r *Reader) applyNemesis(ops []operation.Op) error {
 	return nil
 }
 
-var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "time_unit", "excerpt"}
+var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "time_unit", "excerpt", "recorded"}
 
 // declare reads the event in which a history declares its contract. It refuses unknown fields,
 // because ignoring one could change the verdict.
@@ -152,6 +154,8 @@ func (r *Reader) declare(v *form.Value) error {
 		case name == "excerpt":
 			_, err = fields.OneOf(name, x, []string{"contiguous", "sparse"})
 			d.Excerpt = strings.ToLower(strings.Clone(x.Text))
+		case name == "recorded":
+			err = fields.Truth(x, &d.Recorded)
 		case name == "delivery_limit":
 			d.DeliveryLimit = new(uint32)
 			err = fields.Unsigned(x, d.DeliveryLimit)

@@ -69,6 +69,8 @@ type Reader struct {
 	restrictions []Restriction
 	ambiguities  []Ambiguity
 	kafkaNames   bool
+	topicEvents  topicEvents
+	tails        []*tail // of the files that purgelab has recorded
 	size         size
 
 	decoder    fields.Decoder
@@ -124,7 +126,7 @@ func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	case format == CSV:
 		err = r.readTable(b)
 	case format == Purgelab:
-		err = jsonl.NewReader(in, &r.decoder).Each(func(e *jsonl.Event) error {
+		err = jsonl.NewReader(r.watchForComments(in), &r.decoder).Each(func(e *jsonl.Event) error {
 			return cmp.Or(r.jsonLine(e), r.countEvent(e.Object, &e.Op))
 		})
 	case format != Jepsen:
@@ -169,9 +171,14 @@ func (r *Reader) Finish() (*Recording, error) {
 	if err == nil {
 		err = r.applyNemesis(out.Ops)
 	}
+	if err == nil {
+		err = r.applyWire(out.Ops)
+	}
 	if err != nil {
 		return nil, err
 	}
+	r.applyAllowances(out.Ops)
+	r.upgradeOldRecording(out.Ops)
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
 	out.Availability, out.Readings, out.Restrictions = r.availability(), r.notes.readings(), r.restrictions
 	out.Ambiguities, out.KafkaNames, out.RecordKeys = r.ambiguities, r.kafkaNames, r.notes.recordKeys

@@ -181,5 +181,18 @@ func (s *Source) parseDelay(by, unit string) (stamp, error) {
 	if err != nil || !slices.Contains(TimeUnits, unit) {
 		return stamp{}, fmt.Errorf("time unit %q: expected one of %s", unit, strings.Join(TimeUnits, ", "))
 	}
-	return stamp{whole: int64(d / tick), fraction: int64(d%tick) * (wholeUnit / int64(tick))}, nil
+	return inTicks(d, tick), nil
+}
+
+// inTicks converts a duration to a unit.
+func inTicks(d, tick time.Duration) stamp {
+	return stamp{whole: int64(d / tick), fraction: int64(d%tick) * (wholeUnit / int64(tick))}
+}
+
+// stampOf returns the time of an instant.
+func (s *Source) stampOf(instant int64) stamp {
+	if s.hasTime(instant) {
+		return s.times[instant-1]
+	}
+	return stamp{whole: instant}
 }

@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"cmp"
 	"io"
+	"maps"
 	"slices"
 
+	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/operation"
 )
@@ -84,6 +86,9 @@ func write(w io.Writer, ops []operation.Op, times *Source) error {
 		free = max(free, ops[i].Process+1)
 	}
 	b := bufio.NewWriter(w)
+	if _, err := b.Write(allowEvent(ops)); err != nil {
+		return err
+	}
 	busy, process, called := map[int]bool{}, make([]int, len(ops)), make([]int64, len(ops))
 	for n, x := range moments(ops) {
 		o, line, time := ops[x.op], b.AvailableBuffer(), jsonl.Time{Number: int64(n + 1)}
@@ -113,6 +118,20 @@ func write(w io.Writer, ops []operation.Op, times *Source) error {
 		}
 	}
 	return b.Flush()
+}
+
+// allowEvent returns the line that declares the allowances of the operations' topics, or nil. It names no topic, as they do not.
+func allowEvent(ops []operation.Op) []byte {
+	names := map[string]bool{}
+	for i := range ops {
+		for _, name := range ops[i].Under().Allowances() {
+			names[name] = true
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return history.AppendTopicEvent(nil, history.AllowEvent, "", map[string][]string{"allow": slices.Sorted(maps.Keys(names))}, 0)
 }
 
 // completionOf describes the event that gives o its outcome.

@@ -8,7 +8,7 @@ import (
 )
 
 // Declaration is a history file's own statement of the broker semantics and guarantees against
-// which to check it. Every field except Excerpt corresponds to the flag of purgelab check with the
+// which to check it. Every field except Excerpt and Recorded corresponds to the flag of purgelab check with the
 // same name.
 type Declaration struct {
 	Semantics     string   `json:"semantics"`
@@ -21,6 +21,8 @@ type Declaration struct {
 	TimeUnit string `json:"time_unit,omitempty"`
 	// Excerpt is "contiguous" or "sparse" if the file holds only some operations of a history.
 	Excerpt string `json:"excerpt,omitempty"`
+	// Recorded says that a recorder has tried to read back every acknowledged write. A pass then accounts for each.
+	Recorded bool `json:"recorded,omitempty"`
 }
 
 // Write writes one line of a history file, stating the broker semantics and guarantees to check the

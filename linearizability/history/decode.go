@@ -12,7 +12,8 @@ import (
 
 // brokerOnly is the set of fields that appear in histories of third-party brokers, such as NATS,
 // but never in those of purgelab's own replica.
-const brokerOnly = operation.FieldSubject | operation.FieldKeep | operation.FieldBefore | operation.FieldFromStart | operation.FieldFollows
+const brokerOnly = operation.FieldSubject | operation.FieldKeep | operation.FieldBefore | operation.FieldFromStart |
+	operation.FieldFollows | operation.FieldOnWire
 
 // DecodeRequest is the inverse of EncodeRequest.
 func DecodeRequest(kind op.Kind, partition op.Partition, b []byte) (*op.Request, error) {

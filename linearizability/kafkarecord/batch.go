@@ -26,6 +26,7 @@ const maxBatchRecords = 500_000
 var (
 	castagnoli      = crc32.MakeTable(crc32.Castagnoli)
 	errInvalidBatch = errors.New("a record batch cannot be decoded")
+	errChecksum     = errors.New("a record batch has a wrong checksum")
 )
 
 // record is what the history keeps of a record.
@@ -72,6 +73,8 @@ type batches struct {
 	// truncated is set if a part of a batch follows.
 	truncated     bool
 	transactional bool
+	// bytes is the size of the whole batches, and plainBytes that without compression.
+	bytes, plainBytes int64
 	// These are from the first batch.
 	producer int64
 	epoch    int16
@@ -92,7 +95,7 @@ func (r *Recorder) decodeBatches(src []byte) (batches, error) {
 			return all, errInvalidBatch
 		}
 		if uint32(batch.CRC) != crc32.Checksum(src[afterChecksum:size], castagnoli) {
-			return all, errors.New("a record batch has a wrong checksum")
+			return all, errChecksum
 		}
 		if first {
 			all.producer, all.epoch, all.sequence = batch.ProducerID, batch.ProducerEpoch, batch.FirstSequence
@@ -100,7 +103,7 @@ func (r *Recorder) decodeBatches(src []byte) (batches, error) {
 		if err := all.add(&batch, r.decompressor); err != nil {
 			return all, err
 		}
-		src = src[size:]
+		src, all.bytes, all.plainBytes = src[size:], all.bytes+size, all.plainBytes+size-int64(len(batch.Records))
 	}
 	all.truncated = len(src) > 0
 	return all, nil
@@ -121,6 +124,7 @@ func (all *batches) add(batch *kmsg.RecordBatch, decompressor kgo.Decompressor) 
 	} else if err != nil {
 		return errInvalidBatch
 	}
+	all.plainBytes += int64(len(data))
 	in := kbin.Reader{Src: data}
 	for i := range batch.NumRecords {
 		fields := kbin.Reader{Src: in.VarintBytes()}

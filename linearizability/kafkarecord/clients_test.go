@@ -163,9 +163,11 @@ func weakAcks(acks kgo.Acks) []kgo.Opt {
 type clientCase struct {
 	name string
 	run  workload
-	// holes is set if the recording needs that allowance, and mayNeedHoles if the timing decides.
-	holes, mayNeedHoles bool
-	sampled, onlyKafka  bool
+	// undecided names what the verdict depends on, if that is not checked.
+	undecided string
+	// mayNeedHoles is set if the timing decides whether the recording needs that allowance.
+	mayNeedHoles       bool
+	sampled, onlyKafka bool
 }
 
 var clientCases = []clientCase{
@@ -177,7 +179,7 @@ var clientCases = []clientCase{
 	{name: "versions-of-2.1", run: franzGo(kgo.MaxVersions(kversion.V2_1_0()), kgo.ProducerBatchCompression(kgo.GzipCompression()))},
 	{name: "acks-1", run: franzGo(weakAcks(kgo.LeaderAck())...), mayNeedHoles: true},
 	{name: "acks-0", run: franzGo(weakAcks(kgo.NoAck())...), mayNeedHoles: true, sampled: true},
-	{name: "transactions", run: transactions, holes: true, sampled: true, onlyKafka: true},
+	{name: "transactions", run: transactions, undecided: "transactions", sampled: true, onlyKafka: true},
 }
 
 func recordClients(t *testing.T, nodes []*node, isKafka bool) {
@@ -189,8 +191,13 @@ func recordClients(t *testing.T, nodes []*node, isKafka bool) {
 			r := start(t, realPatience, nodes[0].address)
 			c.run(t, r.Address(), c.name, len(nodes))
 			o := finish(t, r)
+			if c.undecided != "" {
+				o.requireUndecided(t, c.undecided)
+				require.Equal(t, o.Account.Records.Acknowledged, o.Account.Records.ReadBack+o.Account.Records.Removed)
+				return
+			}
 			var allow []string
-			if c.holes || c.mayNeedHoles && o.omits("acks=") {
+			if c.mayNeedHoles && (o.omits("acks=0") || o.omits("expect no reply")) {
 				allow = append(allow, "holes")
 			}
 			if len(nodes) > 1 && slices.Contains(o.allow, "undone-cuts") { // a new topic has new leaders
@@ -246,7 +253,11 @@ func recordChangeOfLeader(t *testing.T, nodes []*node, signal os.Signal) {
 
 func TestClientsOfOneBroker(t *testing.T) {
 	suite.E2E(t, "kafka-clients")
-	t.Run("kafka", func(t *testing.T) { recordClients(t, startKafka(t, 1), true) })
+	t.Run("kafka", func(t *testing.T) {
+		nodes := startKafka(t, 1)
+		recordClients(t, nodes, true)
+		recordRemovalsOfEvidence(t, func(*testing.T) string { return nodes[0].address }, true)
+	})
 	t.Run("purgelabd", func(t *testing.T) { recordClients(t, startPurgelabd(t, 1), false) })
 }
 

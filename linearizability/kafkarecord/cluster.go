@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/model/broker"
 )
 
 // topicID is the ID that Kafka gives each creation of a topic. It is zero in a request that has the name.
@@ -18,8 +20,23 @@ type cluster struct {
 	replicated bool
 	// rebatches is set once a broker has returned a write in other batches than it was sent in.
 	rebatches bool
-	// transactional is set once a transaction may have written to a partition.
-	transactional bool
+	// groups holds the partitions in which a request has named the commit of a group.
+	groups map[string][]*partition
+	// commitMillis is how long the brokers keep a commit at least.
+	commitMillis int64
+	// joined holds the time at which each member has joined its group as a new one.
+	joined map[member]int64
+	// sessions holds the fetch sessions of all brokers.
+	sessions map[sessionID]*fetchSession
+	// shares holds the topics of each share group, with nil once it has got a record.
+	shares map[string]map[*topic]*starving
+	// undescribed holds the topics whose settings the watcher must ask for, with the time of their last change.
+	undescribed map[*topic]int64
+	// brokers is the highest number of brokers that a reply has listed, and someBroker the ID of one.
+	brokers    int
+	someBroker int32
+	// lostBroker is set if a reply has listed fewer.
+	lostBroker bool
 	// transactions holds the commits that await an EndTxn, by transactional ID.
 	transactions map[string]*transaction
 	// lastLoss is the last way in which a broker has refused or ended a connection, or nil.
@@ -28,12 +45,16 @@ type cluster struct {
 	changedLeader bool
 	// brokerErred is set if a broker has given an error that only a fault can excuse.
 	brokerErred bool
-	// unknownDeletion is set if a DeleteRecords has an unknown outcome.
-	unknownDeletion bool
+	// deletedTopic is set if a request may have deleted one.
+	deletedTopic bool
 }
 
 func newCluster() cluster {
-	return cluster{topics: map[string]*topic{}, byID: map[topicID]*topic{}, transactions: map[string]*transaction{}}
+	return cluster{
+		topics: map[string]*topic{}, byID: map[topicID]*topic{}, transactions: map[string]*transaction{}, groups: map[string][]*partition{},
+		commitMillis: defaultCommitMillis, joined: map[member]int64{}, sessions: map[sessionID]*fetchSession{}, undescribed: map[*topic]int64{},
+		shares: map[string]map[*topic]*starving{},
+	}
 }
 
 // topic stands for all topics that have had one name.
@@ -50,11 +71,25 @@ type topic struct {
 	// deletions counts the requests that may have deleted the topic, and deletedAt is the last call or return of one.
 	deletions int
 	deletedAt int64
+	// goneAt is the time of the last reply that acknowledged a deletion, or 0.
+	goneAt int64
 	// exists is set if a reply has shown the topic, and no request can have deleted it since.
 	exists bool
 	// changedAt is the time of the last reply that acknowledged its deletion or creation.
 	changedAt int64
-	configs
+	// transactional is set once a transaction may have written a record to it, and marked once it may have a marker.
+	transactional, marked bool
+	// changedLeader is set if the leader of a partition has changed, and unknownCut if a DeleteRecords has an unknown outcome.
+	changedLeader, unknownCut bool
+	// expired is set if the start of a log has moved further than a DeleteRecords explains.
+	expired bool
+	topicSettings
+	// allowances and unchecked hold what its events have declared. events holds those that wait for its first operation.
+	allowances []broker.Allowance
+	unchecked  []string
+	events     []byte
+	// missed is an error after which the history may lack a write to it, or "".
+	missed string
 }
 
 // partition holds what the rules need to know of a partition. Its size does not depend on the records.
@@ -69,9 +104,16 @@ type partition struct {
 	// written is set once a Produce has been sent. soleWriter is its connection, until another one writes or reads.
 	written    bool
 	soleWriter *connection
+	// writtenAt is the last call or return of a Produce. The recorder has read all that was acknowledged by readAt.
+	writtenAt, readAt int64
+	// sent counts the records of every Produce, and answered those with a certain outcome. No topic since the last
+	// deletion can have got sentToDeleted of them.
+	sent, answered, sentToDeleted int64
 	// cuts counts the open DeleteRecords, and cutAt is the return of the last.
 	cuts  int
 	cutAt int64
+	// cutoff is the highest offset up to which any of them may have deleted.
+	cutoff int64
 	// cutFailed is set if the last of them got no reply, or an error of the broker's own.
 	cutFailed bool
 	// unreplicated holds the appends that only the leader has acknowledged; see produce.go.
@@ -80,8 +122,7 @@ type partition struct {
 	// may equal one of theirs.
 	unacknowledged    unacknowledged
 	acknowledgedUntil int64
-	// withheld is nil unless the last Fetch of some record was empty; see fetch.go.
-	withheld *withheld
+	withheld          stalls
 	life
 }
 
@@ -89,8 +130,12 @@ type partition struct {
 type life struct {
 	// start and end are the highest bounds of the log that replies have shown.
 	start, end int64
+	// returned is an offset below which the history has a read of every record of the recording that the log holds.
+	returned int64
 	// servedBy is the broker that has last served it, and writtenBy the one that has last acknowledged a write. Either may be "".
 	servedBy, writtenBy string
+	// firstWrittenAt is the time at which a write at offset 0 was acknowledged, or 0.
+	firstWrittenAt int64
 	// electedAt is the time at which the recorder has last learned of a new leader.
 	electedAt int64
 	// leader and epoch are from the metadata, if hasLeader is set.
@@ -111,7 +156,7 @@ func (c *cluster) topicOf(name string, id topicID) *topic {
 	t := c.topics[name]
 	if t == nil {
 		t = &topic{name: name, partitions: map[int32]*partition{}, retired: map[topicID]bool{}, internal: slices.Contains(internalTopics, name)}
-		c.topics[name] = t
+		t.settings, c.topics[name] = defaultSettings, t
 	}
 	return t
 }
@@ -170,6 +215,10 @@ func (r *Recorder) served(o *operation, start, end int64) {
 		p.writtenBy = o.from.broker
 	}
 	p.moved = p.moved || r.replicated && p.servedBy != "" && p.servedBy != o.from.broker
+	if start > max(p.cutoff, p.earlier) {
+		p.topic.expired = true
+		r.allowUndoneCuts(p.topic)
+	}
 	p.servedBy, p.start, p.end = o.from.broker, max(p.start, start), max(p.end, end)
 	p.topic.exists = p.topic.exists || p.topic.deletions == 0 && end > 0
 }
@@ -190,8 +239,16 @@ func (r *Recorder) learnLeader(p *partition, leader, epoch int32) {
 
 func (r *Recorder) changeLeader(p *partition) {
 	if r.replicated {
-		p.moved, p.electedAt, r.changedLeader = true, r.now, true
+		p.moved, p.electedAt, p.topic.changedLeader, r.changedLeader = true, r.now, true, true
 		r.abandonUnreplicated(p)
+		r.allowUndoneCuts(p.topic)
+	}
+}
+
+// allowUndoneCuts lets a new leader undo a DeleteRecords of unknown outcome, or a removal by the limits of its predecessor.
+func (r *Recorder) allowUndoneCuts(t *topic) {
+	if t.changedLeader && (t.unknownCut || t.expired) {
+		r.allow(t, undoneCuts)
 	}
 }
 

@@ -2,7 +2,9 @@ package kafkarecord
 
 import (
 	"maps"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +12,9 @@ import (
 
 // none is the offset of an absent commit. Kafka stores and returns any negative offset, and clients take each for none.
 const none = -1
+
+// defaultCommitMillis is Kafka's default of offsets.retention.minutes.
+const defaultCommitMillis = int64(7 * 24 * time.Hour / time.Millisecond)
 
 // commit is what the rules need to know of a group's committed offset in one partition.
 type commit struct {
@@ -19,24 +24,66 @@ type commit struct {
 	// transactional is set if a transaction has stored it. That takes effect some time after the reply to EndTxn, and
 	// only an OffsetFetch with RequireStable waits for it (OffsetMetadataManager.fetchOffsets).
 	transactional bool
+	// unstable is the offset that a transaction has stored last, and stableAt the time by which a read has shown its
+	// effect. That is math.MaxInt64 before.
+	unstable, stableAt int64
+	// usedAt is the last call or return of a request that stores it, and readAt the call of the last successful read.
+	usedAt, readAt int64
+	// expiries holds when the last two commits may expire, the last one first.
+	expiries [2]period
 }
 
-func (p *partition) commit(group string) *commit {
+// period holds the times from one to another. It is empty if from is 0.
+type period struct{ from, to int64 }
+
+func (c *cluster) commitOf(p *partition, group string) *commit {
 	if p.commits[group] == nil {
-		p.commits[group] = &commit{}
+		p.commits[group], c.groups[group] = &commit{}, append(c.groups[group], p)
 	}
 	return p.commits[group]
 }
 
+// groupKey returns the name of a group in the history, which cannot be empty.
+func groupKey(group string) string {
+	if group == "" {
+		return "(empty group ID)"
+	}
+	return group
+}
+
+// noteExpiry records a request that may have stored the commit for some milliseconds from its call. Unless it certainly
+// has, the previous commit may still expire.
+func (c *commit) noteExpiry(call, now, millis int64, certain bool) {
+	const longest = math.MaxInt64 / 2000
+	next := period{call + 1000*min(max(millis, 0), longest), math.MaxInt64}
+	if last := &c.expiries[0]; !certain && last.from != 0 {
+		last.from = min(last.from, next.from)
+	} else {
+		c.expiries = [2]period{next, {last.from, now}}
+	}
+}
+
+// writeExpiry writes a deletion of a commit that a read has not found, if its retention time has passed.
+func (c *connection) writeExpiry(read *part[*commit], now int64) {
+	if read.partition.topic.deletedAt > read.detail.sentAt { // that explains it too
+		return
+	}
+	for i, e := range read.detail.expiries {
+		if e.from != 0 && e.from < min(now, e.to) && read.call < e.to {
+			o := &operation{from: c, partition: read.partition, key: kmsg.OffsetDelete, call: e.from, ask: read.ask, detached: true}
+			o.wire = fields(nil).number("held", 1) // nothing could have read the commit in time
+			o.complete(min(now, e.to), answered, fields(nil).text("note", "its retention time has passed"))
+			read.detail.expiries[i] = period{}
+			return
+		}
+	}
+}
+
 // addCommit adds an operation on a committed offset. It returns nil if that cannot be recorded.
 func addCommit(r *request[*commit], at address, ask fields) *part[*commit] {
-	if at.group == "" { // a history needs a name
-		r.from.omit(unknownPartitions)
-		return nil
-	}
-	o := r.add(at, ask.text("key", at.group), nil)
+	o := r.add(at, ask.text("key", groupKey(at.group)), nil)
 	if o != nil {
-		o.detail = o.partition.commit(at.group)
+		o.detail = r.from.commitOf(o.partition, at.group)
 	}
 	return o
 }
@@ -55,22 +102,14 @@ func completeChange(o *part[*commit], code int16, now int64) {
 	}
 }
 
-// joinGroup notes a new member. One that joins again under its ID may keep its positions, and so is not new.
-func (c *connection) joinGroup(req *kmsg.JoinGroupRequest) (func(*kmsg.JoinGroupResponse) error, error) {
-	if req.MemberID == "" {
-		c.joinedAt = c.lock()
-		c.mu.Unlock()
-	}
-	return nil, nil
-}
-
 func (c *connection) offsetCommit(req *kmsg.OffsetCommitRequest) (func(*kmsg.OffsetCommitResponse) error, error) {
 	commits := newRequest[*commit](c, kmsg.OffsetCommit, c.lock())
 	defer c.mu.Unlock()
+	retention := map[*commit]int64{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			if o := addCommit(commits, address{req.Group, t.Topic, t.TopicID, p.Partition}, fields(nil).number("at", p.Offset)); o != nil {
-				o.detail.sentAt = o.call
+				o.detail.sentAt, o.detail.usedAt, retention[o.detail] = o.call, o.call, c.retentionOf(req, p.Timestamp)
 			}
 		}
 	}
@@ -80,24 +119,44 @@ func (c *connection) offsetCommit(req *kmsg.OffsetCommitRequest) (func(*kmsg.Off
 		for i := 0; resp != nil && i < len(resp.Topics); i++ {
 			t := &resp.Topics[i]
 			for _, p := range t.Partitions {
-				o := commits.take(address{req.Group, t.Topic, t.TopicID, p.Partition})
-				// A broker may keep refusing a member that was assigned a deleted topic, until it joins as a new one.
+				at := address{req.Group, t.Topic, t.TopicID, p.Partition}
+				commits.checkRecorded(at, p.ErrorCode)
+				o := commits.take(at)
+				if o != nil && !isRefusal(p.ErrorCode) {
+					o.detail.usedAt = now
+					o.detail.noteExpiry(o.call, now, retention[o.detail], p.ErrorCode == 0)
+				}
 				missing := p.ErrorCode == kerr.UnknownTopicOrPartition.Code || p.ErrorCode == kerr.UnknownTopicID.Code
-				if o != nil && missing && req.Generation >= 0 && c.joinedAt < o.partition.topic.deletedAt {
+				if o != nil && missing && req.Generation >= 0 && c.joined[member{req.Group, req.MemberID}] < o.partition.topic.deletedAt {
 					c.omit(outdatedCommits)
 				} else {
 					completeChange(o, p.ErrorCode, now)
 				}
 			}
 		}
-		commits.fail(now, 0)
+		for o := range commits.rest {
+			o.detail.noteExpiry(o.call, now, retention[o.detail], false)
+			o.complete(now, unknown, nil)
+		}
 		return nil
 	}, nil
+}
+
+// retentionOf returns the milliseconds for which the broker must keep a commit (OffsetExpirationConditionImpl).
+func (c *cluster) retentionOf(req *kmsg.OffsetCommitRequest, timestamp int64) int64 {
+	switch {
+	case req.Version == 1 && timestamp >= 0:
+		return c.commitMillis - max(time.Now().UnixMilli()-timestamp, 0)
+	case 2 <= req.Version && req.Version <= 4 && req.RetentionTimeMillis != -1:
+		return req.RetentionTimeMillis
+	}
+	return c.commitMillis
 }
 
 func (c *connection) offsetDelete(req *kmsg.OffsetDeleteRequest) (func(*kmsg.OffsetDeleteResponse) error, error) {
 	deletions := newRequest[*commit](c, kmsg.OffsetDelete, c.lock())
 	defer c.mu.Unlock()
+	deletions.held = c.held
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			addCommit(deletions, address{group: req.Group, topic: t.Topic, index: p.Partition}, nil)
@@ -130,7 +189,7 @@ func failGroup(deletions *request[*commit], code int16, now int64) {
 
 // deleteGroups records an OffsetDelete for each commit of a group that any request has named.
 func (c *connection) deleteGroups(req *kmsg.DeleteGroupsRequest) (func(*kmsg.DeleteGroupsResponse) error, error) {
-	call := c.lock()
+	call, held := c.lock(), c.held
 	defer c.mu.Unlock()
 	return func(resp *kmsg.DeleteGroupsResponse) error {
 		now := c.lock()
@@ -141,6 +200,7 @@ func (c *connection) deleteGroups(req *kmsg.DeleteGroupsRequest) (func(*kmsg.Del
 		}
 		for _, group := range req.Groups {
 			deletions := newRequest[*commit](c, kmsg.OffsetDelete, call)
+			deletions.held = held
 			c.addKnownCommits(deletions, group)
 			if code, replied := codes[group]; code != 0 || !replied {
 				failGroup(deletions, code, now)
@@ -154,11 +214,10 @@ func (c *connection) deleteGroups(req *kmsg.DeleteGroupsRequest) (func(*kmsg.Del
 }
 
 func (c *connection) addKnownCommits(r *request[*commit], group string) {
-	for _, t := range c.sortedTopics() {
-		for _, p := range t.sortedPartitions() {
-			if p.commits[group] != nil {
-				addCommit(r, address{group: group, topic: t.name, index: p.index}, nil)
-			}
+	for _, p := range c.groups[group] {
+		// The deletion of a group succeeds without a deleted topic, which the checker would take to exist again.
+		if gone := !p.topic.exists && p.commits[group].usedAt < p.topic.goneAt; !gone || r.key != kmsg.OffsetDelete {
+			addCommit(r, address{group: group, topic: p.topic.name, index: p.index}, nil)
 		}
 	}
 }
@@ -229,13 +288,20 @@ func (c *connection) completeGroup(reads *request[*commit], reply *kmsg.OffsetFe
 func (c *connection) completeCommitRead(o *part[*commit], offset int64, stable bool, now int64) {
 	t := o.partition.topic
 	stored := o.detail.knownFrom != 0 && o.detail.knownFrom < o.call
+	if shown := offset == o.detail.unstable || stable; shown && o.call > o.detail.usedAt {
+		o.detail.stableAt = min(o.detail.stableAt, now)
+	}
 	switch {
-	case o.detail.transactional && !stable:
+	case o.call < o.detail.stableAt && !stable && offset != o.detail.unstable:
 		c.omit(unstableCommits)
 	// The checker takes a log that begins empty to have no commits, but a consumer also commits its position there.
 	case offset >= 0 && o.partition.earlier == 0 && !stored && t.changedAt == 0:
 		c.omit(earlierCommits)
 	default:
+		if offset < 0 {
+			c.writeExpiry(o, now)
+		}
+		o.detail.readAt = max(o.detail.readAt, o.call)
 		o.complete(now, answered, fields(nil).number("position", max(offset, none)))
 	}
 }

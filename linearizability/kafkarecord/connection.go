@@ -39,9 +39,10 @@ func init() {
 		kmsg.Metadata:                ruleOf((*connection).metadata),
 		kmsg.CreateTopics:            ruleOf((*connection).createTopics),
 		kmsg.DeleteTopics:            ruleOf((*connection).deleteTopics),
-		kmsg.AlterConfigs:            ruleOf((*connection).alterConfigs),
-		kmsg.IncrementalAlterConfigs: ruleOf((*connection).incrementalAlterConfigs),
+		kmsg.AlterConfigs:            (*connection).alterConfigs,
+		kmsg.IncrementalAlterConfigs: (*connection).alterConfigs,
 		kmsg.JoinGroup:               ruleOf((*connection).joinGroup),
+		kmsg.ConsumerGroupHeartbeat:  ruleOf((*connection).consumerGroupHeartbeat),
 		kmsg.OffsetCommit:            ruleOf((*connection).offsetCommit),
 		kmsg.OffsetFetch:             ruleOf((*connection).offsetFetch),
 		kmsg.OffsetDelete:            ruleOf((*connection).offsetDelete),
@@ -50,7 +51,7 @@ func init() {
 		kmsg.TxnOffsetCommit:         ruleOf((*connection).txnOffsetCommit),
 		kmsg.EndTxn:                  ruleOf((*connection).endTxn),
 		kmsg.SASLHandshake:           ruleOf((*connection).saslHandshake),
-		kmsg.ShareFetch:              (*connection).shareFetch,
+		kmsg.ShareFetch:              ruleOf((*connection).shareFetch),
 		kmsg.ShareAcknowledge:        onlyRedirect,
 		kmsg.FindCoordinator:         onlyRedirect,
 		kmsg.DescribeCluster:         onlyRedirect,
@@ -81,6 +82,8 @@ type exchange struct {
 	complete      completion // may be nil
 	// token marks a SASL token. Neither it nor its reply has a header.
 	token bool
+	// undecodable, if not nil, says why the recorder cannot read the request. The broker should close the connection.
+	undecodable error
 }
 
 // connection joins a client to a broker.
@@ -97,11 +100,13 @@ type connection struct {
 
 	awaited chan exchange
 	// tokens counts the SASL tokens that the client has yet to send without a header.
-	tokens   atomic.Int32
-	sessions map[int32]fetchSession
-	lanes    map[*partition][]lane
-	// joinedAt is the time at which the client last joined a group as a new member.
-	joinedAt int64
+	tokens atomic.Int32
+	lanes  map[*partition][]lane
+	// number identifies the connection in the history, which has last got one of its writes at wroteAt.
+	number  uint32
+	wroteAt int64
+	// held is the result of hold for the request whose rule is being applied.
+	held int64
 }
 
 // serve begins to forward the requests of a client.
@@ -113,9 +118,10 @@ func (r *Recorder) serve(client net.Conn, broker string, own bool) {
 		return
 	}
 	ctx, hangUp := context.WithCancel(context.Background())
+	r.accepted++
 	c := &connection{
 		Recorder: r, client: client, broker: broker, own: own, hangUp: hangUp, ended: make(chan struct{}),
-		awaited: make(chan exchange, maxPipelined), sessions: map[int32]fetchSession{}, lanes: map[*partition][]lane{},
+		awaited: make(chan exchange, maxPipelined), lanes: map[*partition][]lane{}, number: r.accepted,
 	}
 	r.connections[c] = true
 	r.running.Go(func() {
@@ -145,7 +151,7 @@ func (c *connection) run(ctx context.Context) {
 	})
 	go func() {
 		defer close(c.awaited)
-		c.reportRefusal("a client", c.forwardRequests(server))
+		c.reportRefusal("a client", c.forwardRequests(ctx, server))
 		c.hangUp()
 		_ = server.CloseWrite() // likewise
 	}()
@@ -180,11 +186,11 @@ func (c *connection) noteLoss(ctx context.Context, err error) {
 	}
 }
 
-func (c *connection) forwardRequests(server net.Conn) error {
+func (c *connection) forwardRequests(ctx context.Context, server net.Conn) error {
 	for in := newFrameReader(c.client); ; {
 		frame, err := in.next()
 		if err == nil {
-			err = c.begin(frame)
+			err = c.begin(ctx, frame)
 		}
 		if err == nil {
 			_, err = server.Write(frame)
@@ -195,15 +201,16 @@ func (c *connection) forwardRequests(server net.Conn) error {
 	}
 }
 
-// begin applies the rule for a request, and queues it for its reply.
-func (c *connection) begin(frame []byte) error {
+// begin applies the rule for a request, and queues it for its reply. An invalid request is the broker's to refuse.
+func (c *connection) begin(ctx context.Context, frame []byte) (err error) {
 	if c.tokens.Load() > 0 {
 		c.tokens.Add(-1)
 		c.awaited <- exchange{token: true}
 		return nil
 	}
-	h, req, err := decodeRequest(frame)
-	x := exchange{header: h, sent: true, decoded: req != nil}
+	h, req, undecodable := decodeRequest(frame)
+	x := exchange{header: h, sent: true, decoded: req != nil, undecodable: undecodable}
+	c.held = c.hold(ctx, h.key, req)
 	if req != nil {
 		x.complete, err = rules[h.key](c, req)
 	}
@@ -239,6 +246,11 @@ func (c *connection) answer(x exchange, frame []byte) ([]byte, error) {
 	switch body := frame[sizeBytes:]; {
 	case x.token:
 		return frame, nil
+	case x.undecodable != nil:
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.missWrite(nil, fmt.Errorf("the broker has answered a request that cannot be recorded: %w", x.undecodable))
+		return frame, nil
 	case !x.sent, len(body) < correlationBytes, int32(binary.BigEndian.Uint32(body)) != x.correlation:
 		x.abandon()
 		return nil, protocolErrorf("a reply does not belong to the request that was next")
@@ -254,7 +266,7 @@ func (c *connection) answer(x exchange, frame []byte) ([]byte, error) {
 	}
 	if x.complete != nil {
 		if err := x.complete(resp); err != nil {
-			return nil, protocolErrorf("a reply to %s: %w", x.header, err)
+			c.report(fmt.Errorf("a reply to %s cannot be recorded: %w", x.header, err))
 		}
 	}
 	switch changed, err := c.redirect(resp); {

@@ -12,31 +12,33 @@ import (
 // To the checker, an empty Fetch claims that the log has no record at or after its offset. A reply makes that claim only
 // if its high watermark agrees. The protocol has these reasons for an empty reply below the high watermark:
 //
-//   - Other partitions have used up the request's byte limit, or only a part of a batch fits (ReplicaManager.readFromLog).
+//   - Other partitions have used up the request's byte limit, so that at most a part of a batch fits (ReplicaManager.readFromLog).
 //   - A transaction is open, or the batches hold only its markers.
 //   - The reply names another replica, or a diverging epoch, in place of records (Partition.readRecords).
 //
-// Any other such reply is withheld from the history until it is clear whether the record ever comes.
+// Any other such reply is withheld from the history until it is clear whether the record ever comes; see stalled.go.
 
 const (
-	// stalledFetches is the number of empty replies at one offset that show a record to be missing, unless it comes later.
-	stalledFetches = 3
+	// maxSessions limits the fetch sessions that the recorder remembers. A broker keeps 1,000 by default.
+	maxSessions = 16_000
 	// recordsPerLine keeps a line within the limits of a history. A longer reply becomes several operations.
 	recordsPerLine = 50_000
 	// readCommitted is an isolation level.
 	readCommitted = 1
 )
 
-// withheld is the last of some empty replies at an offset below the high watermark.
-type withheld struct {
-	*operation
-	offset, returned int64
-	count            int
-}
-
 // fetchSession holds the partitions of a fetch session (KIP-227). A request names only those whose offset has changed,
 // and a reply only those that have records or new bounds.
-type fetchSession map[address]fetchPosition
+type fetchSession struct {
+	positions map[address]fetchPosition
+	usedAt    int64
+}
+
+// sessionID identifies a fetch session, which a client may continue on another connection.
+type sessionID struct {
+	broker string
+	number int32
+}
 
 // fetchPosition holds the offset that a session reads, and the bounds in the last reply that named its partition.
 type fetchPosition struct{ offset, highWatermark, stable int64 }
@@ -47,7 +49,7 @@ type fetchReply struct {
 	batches
 	// implied is set if the reply does not name the partition, and the bounds are those of an earlier one.
 	implied bool
-	// crowded is set if the reply has records of any partition.
+	// crowded is set if the reply has a whole batch of some partition.
 	crowded bool
 }
 
@@ -86,10 +88,9 @@ func (c *connection) decodeFetch(resp *kmsg.FetchResponse) (map[address]*fetchRe
 	return replies, nil
 }
 
-// completeFetch also keeps the sessions, because it sees the requests of a connection in their order.
+// completeFetch also keeps the sessions, because it sees the requests of one in their order.
 func (c *connection) completeFetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, replies map[address]*fetchReply, call, now int64) {
 	session, named := c.sessionOf(req)
-	delete(c.sessions, req.SessionID)
 	reads := newRequest[address](c, kmsg.Fetch, call)
 	read := func(at address) *part[address] {
 		return reads.add(at, fields(nil).number("at", session[at].offset), at)
@@ -105,10 +106,14 @@ func (c *connection) completeFetch(req *kmsg.FetchRequest, resp *kmsg.FetchRespo
 		}
 		return
 	}
-	if resp.SessionID != 0 {
-		c.sessions[resp.SessionID] = session
+	c.keepSession(req.SessionID, resp.SessionID, session, now)
+	for at, reply := range replies {
+		if _, known := session[at]; !known && len(reply.records) > 0 && req.SessionEpoch > 0 { // the session began before the recording
+			session[at] = fetchPosition{offset: max(reply.records[0].offset, reply.LogStartOffset)}
+			defer delete(session, at)
+		}
 	}
-	crowded := slices.ContainsFunc(slices.Collect(maps.Values(replies)), func(r *fetchReply) bool { return len(r.RecordBatches) > 0 })
+	crowded := slices.ContainsFunc(slices.Collect(maps.Values(replies)), func(r *fetchReply) bool { return r.next > 0 })
 	for at, position := range session {
 		reply := replies[at]
 		switch {
@@ -124,15 +129,35 @@ func (c *connection) completeFetch(req *kmsg.FetchRequest, resp *kmsg.FetchRespo
 		reply.crowded = crowded
 		if o := read(at); o != nil {
 			c.completeRead(o, position.offset, reply, req.IsolationLevel == readCommitted, now)
+		} else if len(reply.records) > 0 {
+			reads.checkRecorded(at, reply.ErrorCode)
 		}
 	}
 }
 
+// keepSession replaces the session that a request has named by the one in its reply. Either number may be 0 for none.
+func (c *connection) keepSession(asked, answered int32, positions map[address]fetchPosition, now int64) {
+	delete(c.sessions, sessionID{c.broker, asked})
+	if answered == 0 {
+		return
+	}
+	if len(c.sessions) >= maxSessions {
+		used := make([]int64, 0, len(c.sessions))
+		for _, s := range c.sessions {
+			used = append(used, s.usedAt)
+		}
+		slices.Sort(used)
+		maps.DeleteFunc(c.sessions, func(_ sessionID, s *fetchSession) bool { return s.usedAt < used[len(used)/2] })
+	}
+	c.sessions[sessionID{c.broker, answered}] = &fetchSession{positions, now}
+}
+
 // sessionOf returns all partitions that a request reads, and those that it names.
-func (c *connection) sessionOf(req *kmsg.FetchRequest) (session fetchSession, named []address) {
-	session = c.sessions[req.SessionID]
-	if session == nil || req.SessionEpoch <= 0 {
-		session = fetchSession{}
+func (c *connection) sessionOf(req *kmsg.FetchRequest) (session map[address]fetchPosition, named []address) {
+	if s := c.sessions[sessionID{c.broker, req.SessionID}]; s != nil && req.SessionEpoch > 0 {
+		session = s.positions
+	} else {
+		session = map[address]fetchPosition{}
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -167,7 +192,8 @@ func (c *connection) completeRead(o *part[address], offset int64, reply *fetchRe
 	if !reply.implied {
 		c.served(&o.operation, start, end)
 		c.confirmReplication(p, end, now)
-		c.noteRecords(p, offset, reply)
+		c.noteRecords(p, reply, committed)
+		p.withheld.serve(c.own, committed, offset, reply.next)
 	}
 	p.unacknowledged.find(&o.operation, offset, reply, now)
 	// A follower moves its start after the leader, but before a DeleteRecords is acknowledged (DelayedDeleteRecords).
@@ -191,18 +217,22 @@ func (c *connection) completeRead(o *part[address], offset int64, reply *fetchRe
 	}
 	switch {
 	case p.topic.compacted && (reply.next > offset || offset < end) && !isContiguous(records, offset):
-		c.omit(compactedFetches)
+		c.leaveUnchecked(p.topic, compactedReads)
 	case len(records) > 0:
+		c.noteReturned(&o.operation, offset, reply.next)
 		o.writeRecords(records, bounds, now)
 	case lags:
 		c.omit(laggingFetches)
 	case end >= 0 && offset >= end:
 		o.complete(now, answered, append(bounds.key("records"), "[]"...))
-	case c.transactional && (reply.next > offset || committed && offset >= reply.LastStableOffset):
+	case p.topic.marked && reply.next > offset:
+		c.noteReturned(&o.operation, offset, reply.next)
+	case p.topic.transactional && committed && offset >= reply.LastStableOffset:
+		c.leaveUnchecked(p.topic, transactionalRecords)
 	case reply.crowded && (reply.truncated || len(reply.RecordBatches) == 0):
 		c.omit(shortFetches)
 	default:
-		c.withhold(&o.operation, offset, now)
+		c.withhold(&o.operation, offset, committed, now)
 	}
 }
 
@@ -219,17 +249,31 @@ func (c *connection) refuseRead(o *part[address], offset int64, reply *fetchRepl
 }
 
 // noteRecords records what a reply shows of a partition's contents.
-func (c *connection) noteRecords(p *partition, offset int64, reply *fetchReply) {
-	c.transactional = c.transactional || reply.transactional || len(reply.AbortedTransactions) > 0
+func (c *connection) noteRecords(p *partition, reply *fetchReply, committed bool) {
+	stable := reply.LastStableOffset
+	if reply.transactional {
+		c.noteMarker(p.topic)
+	}
+	if len(reply.AbortedTransactions) > 0 && committed { // the client skips records that the history takes it to have read
+		c.leaveUnchecked(p.topic, transactionalRecords)
+	}
 	if !p.written && p.topic.deletions == 0 {
 		p.earlier = max(p.earlier, reply.HighWatermark)
 	}
 	if len(reply.records) > 0 {
 		p.soleWriter = nil
-		p.topic.noteTimestamp(reply.records[0].timestamp)
 	}
-	if w := p.withheld; w != nil && offset <= w.offset && w.offset < reply.next {
-		p.withheld = nil
+	if committed && 0 <= stable && stable < p.earlier && p.topic.deletions == 0 { // it began before the recording
+		c.noteTransaction(p.topic)
+	}
+}
+
+// noteReturned records that the history has a read of some offsets, unless that may be from a deleted topic.
+func (c *connection) noteReturned(o *operation, from, to int64) {
+	p := o.partition
+	ofThisLife := p.topic.deletions == 0 || p.writtenBy == c.broker && p.firstWrittenAt < o.call && p.topic.deletedAt < p.firstWrittenAt
+	if ofThisLife && from <= max(p.returned, p.start, p.earlier) {
+		p.returned = max(p.returned, to)
 	}
 }
 
@@ -257,35 +301,4 @@ func (o *operation) writeRecords(records []record, bounds fields, now int64) {
 		o.complete(now, answered, answer)
 		o.from.scratch, o.ask = answer, fields(nil).number("at", line[len(line)-1].offset+1)
 	}
-}
-
-// withhold keeps an empty reply for which the protocol has no reason. A slow broker may give some.
-func (r *Recorder) withhold(o *operation, offset, now int64) {
-	r.omit(shortFetches)
-	p := o.partition
-	if p.withheld != nil && p.withheld.offset < p.start {
-		r.writeWithheld(p)
-	}
-	switch w := p.withheld; {
-	case w == nil || offset < w.offset:
-		p.withheld = &withheld{o, offset, now, 1}
-	case offset == w.offset:
-		p.withheld = &withheld{o, offset, now, w.count + 1}
-	}
-}
-
-// writeWithheld writes the last empty reply of a partition if the record has stayed away, and can no longer come.
-func (r *Recorder) writeWithheld(p *partition) {
-	if w := p.withheld; w != nil && w.count >= stalledFetches {
-		r.omitted[shortFetches]--
-		w.complete(w.returned, answered, append(fields(nil).key("records"), "[]"...))
-	}
-	p.withheld = nil
-}
-
-func (c *connection) shareFetch(kmsg.Request) (completion, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.omit(shareFetches)
-	return nil, nil
 }

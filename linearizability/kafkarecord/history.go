@@ -3,7 +3,6 @@ package kafkarecord
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -15,10 +14,9 @@ import (
 )
 
 const (
-	// signature is the first line of a recording.
-	signature = "# Recorded by purgelab record kafka.\n"
-	// contractBytes is the length of the second line, which is overwritten when the allowances are known.
-	contractBytes = 256
+	signature = history.RecordingSignature
+	// contractBytes is the length of the second line, which is overwritten at the end.
+	contractBytes = 320
 	// flushBytes is the size from which the buffer is written.
 	flushBytes = 256 << 10
 )
@@ -56,7 +54,7 @@ func createHistory(path string) (*historyFile, error) {
 
 func contractLine(d history.Declaration) []byte {
 	var line bytes.Buffer
-	d.Semantics, d.TimeUnit = "kafka", "us"
+	d.Semantics, d.TimeUnit, d.Recorded = "kafka", "us", true
 	_ = d.Write(&line) // a Buffer cannot fail
 	return fmt.Appendf(nil, "%-*s\n", contractBytes-1, bytes.TrimSpace(line.Bytes()))
 }
@@ -83,29 +81,18 @@ func (h *historyFile) flush() {
 	h.buffer = h.buffer[:0]
 }
 
-// close completes the history. Comments at its end repeat the summary for its reader.
-func (h *historyFile) close(allow []string, faultFree bool, s Summary) error {
+// close completes the history with its last events.
+func (h *historyFile) close(d history.Declaration, faultFree bool, events []byte) error {
 	if faultFree {
 		h.buffer = append(h.buffer, `{"process":"nemesis","type":"info","f":"fault-free","time":0}`+"\n"...)
 	}
-	for _, o := range s.Omissions {
-		h.comment("not checked", o.What+": "+o.Why)
-	}
-	for _, text := range s.Errors {
-		h.comment("error", text)
-	}
+	h.buffer = append(h.buffer, events...)
 	h.flush()
 	if h.err == nil {
-		_, h.err = h.file.WriteAt(contractLine(history.Declaration{Allow: allow}), int64(len(signature)))
+		_, h.err = h.file.WriteAt(contractLine(d), int64(len(signature)))
 	}
 	if err := cmp.Or(h.err, h.file.Close()); err != nil {
 		return fmt.Errorf("the history is incomplete: %w", err)
 	}
 	return nil
-}
-
-// comment quotes its text, which may hold the name of a topic.
-func (h *historyFile) comment(label, text string) {
-	quoted, _ := json.Marshal(text) // a string cannot fail
-	h.buffer = fmt.Appendf(h.buffer, "# %s: %s\n", label, quoted)
 }

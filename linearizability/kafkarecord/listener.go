@@ -1,6 +1,7 @@
 package kafkarecord
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,9 +34,32 @@ func (l *listener) isAt(address string) bool {
 	return err == nil && (named.IP.Equal(own) || own.IsUnspecified() && named.IP.IsLoopback())
 }
 
+// isSameAddress reports whether two spellings have one port, and an IP address in common.
+func isSameAddress(a, b string) bool {
+	hostA, portA, _ := net.SplitHostPort(a)
+	hostB, portB, _ := net.SplitHostPort(b)
+	if portA != portB {
+		return false
+	}
+	ofA, _ := net.LookupIP(hostA) // a name that cannot be resolved equals no other
+	ofB, _ := net.LookupIP(hostB)
+	return slices.ContainsFunc(ofA, func(ip net.IP) bool { return slices.ContainsFunc(ofB, ip.Equal) })
+}
+
+// namedHost returns the host of Options.Listen, or "" if that stands for all addresses.
+func (r *Recorder) namedHost() string {
+	host, _, _ := net.SplitHostPort(r.options.Listen)
+	if net.ParseIP(host).IsUnspecified() {
+		return ""
+	}
+	return host
+}
+
 // listeners holds one listener for each address that the user or a broker has named.
 type listeners struct {
 	all []*listener
+	// byBroker finds them by each spelling of a broker's address.
+	byBroker map[string]*listener
 	// stopped is set when even the recorder's own client may not connect.
 	stopped bool
 }
@@ -43,6 +67,7 @@ type listeners struct {
 func (r *Recorder) listenForBootstrap() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.byBroker = map[string]*listener{}
 	for _, broker := range r.options.Bootstrap {
 		l, err := r.listenerFor(broker)
 		if err != nil {
@@ -51,7 +76,8 @@ func (r *Recorder) listenForBootstrap() error {
 		if l.isAt(broker) {
 			return fmt.Errorf("%s is the recorder's own address, and cannot also be a broker's", broker)
 		}
-		r.addresses = append(r.addresses, l.Addr().String())
+		host, _, _ := net.SplitHostPort(l.Addr().String())
+		r.addresses = append(r.addresses, net.JoinHostPort(cmp.Or(r.namedHost(), host), strconv.Itoa(l.port())))
 	}
 	return nil
 }
@@ -59,14 +85,17 @@ func (r *Recorder) listenForBootstrap() error {
 // listenerFor returns the listener that stands for a broker. A broker may also advertise a listener, so that no client
 // can bypass it.
 func (r *Recorder) listenerFor(broker string) (*listener, error) {
-	if i := slices.IndexFunc(r.all, func(l *listener) bool { return l.broker == broker || l.isAt(broker) }); i >= 0 {
+	if l := r.byBroker[broker]; l != nil {
+		return l, nil
+	} else if len(r.byBroker) >= maxBrokers {
+		return nil, fmt.Errorf("the cluster names more than the limit of %d brokers", maxBrokers)
+	}
+	if i := slices.IndexFunc(r.all, func(l *listener) bool { return l.isAt(broker) || isSameAddress(l.broker, broker) }); i >= 0 {
+		r.byBroker[broker] = r.all[i]
 		return r.all[i], nil
 	}
 	address := r.options.Listen
-	switch n := len(r.all); {
-	case n == maxBrokers:
-		return nil, fmt.Errorf("the cluster names more than the limit of %d brokers", maxBrokers)
-	case n > 0:
+	if len(r.all) > 0 {
 		host, _, _ := net.SplitHostPort(address)
 		address = net.JoinHostPort(host, "0")
 	}
@@ -75,7 +104,7 @@ func (r *Recorder) listenerFor(broker string) (*listener, error) {
 		return nil, err
 	}
 	l := &listener{socket, broker}
-	r.all = append(r.all, l)
+	r.all, r.byBroker[broker] = append(r.all, l), l
 	if r.history != nil && !r.closed {
 		r.running.Go(func() { r.accept(l) })
 	}
@@ -179,6 +208,7 @@ func (c *connection) redirect(resp kmsg.Response) (changed bool, err error) {
 	if reached, ok := c.client.LocalAddr().(*net.TCPAddr); ok {
 		host = reached.IP.String()
 	}
+	host = cmp.Or(c.namedHost(), host)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range endpoints {

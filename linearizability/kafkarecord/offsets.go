@@ -15,10 +15,11 @@ func (c *connection) listOffsets(req *kmsg.ListOffsetsRequest) (func(*kmsg.ListO
 		c.omit(replicaRequests)
 		return nil, nil
 	}
+	others := map[address]bool{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			if p.Timestamp < earliest || req.Version == 0 { // version 0 lists the offsets of segments
-				c.omit(otherQueries)
+				others[address{topic: t.Topic, index: p.Partition}] = true
 				continue
 			}
 			queries.add(address{topic: t.Topic, index: p.Partition}, fields(nil).number("timestamp", p.Timestamp), p.Timestamp)
@@ -30,8 +31,11 @@ func (c *connection) listOffsets(req *kmsg.ListOffsetsRequest) (func(*kmsg.ListO
 		defer c.mu.Unlock()
 		for i := 0; resp != nil && i < len(resp.Topics); i++ {
 			for _, p := range resp.Topics[i].Partitions {
-				if o := queries.take(address{topic: resp.Topics[i].Topic, index: p.Partition}); o != nil {
+				at := address{topic: resp.Topics[i].Topic, index: p.Partition}
+				if o := queries.take(at); o != nil {
 					c.completeQuery(o, &p, committed, now)
+				} else if t := c.topics[at.topic]; others[at] && p.ErrorCode == 0 && t != nil && !t.internal {
+					c.leaveUnchecked(t, otherQueries)
 				}
 			}
 		}
@@ -53,15 +57,19 @@ func (c *connection) completeQuery(o *part[int64], reply *kmsg.ListOffsetsRespon
 	case asked == latest:
 		c.served(&o.operation, -1, reply.Offset)
 		c.confirmReplication(p, reply.Offset, now)
-		c.transactional = c.transactional || committed && reply.Offset < p.earlier && p.topic.deletions == 0
+		if committed && reply.Offset < p.earlier && p.topic.deletions == 0 { // it began before the recording
+			c.noteTransaction(p.topic)
+		}
 	case p.topic.compacted:
-		c.omit(compactedFetches)
+		c.leaveUnchecked(p.topic, compactedReads)
 		return
 	default:
 		answer = answer.bound("timestamp", reply.Timestamp)
 	}
 	// Under read_committed, the log seems to end where the oldest open transaction begins.
-	if seesEnd := asked == latest || asked >= 0 && reply.Offset < 0; !(seesEnd && committed && c.transactional) {
+	if seesEnd := asked == latest || asked >= 0 && reply.Offset < 0; seesEnd && committed && p.topic.transactional {
+		c.leaveUnchecked(p.topic, transactionalRecords)
+	} else {
 		o.complete(now, answered, answer)
 	}
 }
@@ -69,12 +77,17 @@ func (c *connection) completeQuery(o *part[int64], reply *kmsg.ListOffsetsRespon
 func (c *connection) deleteRecords(req *kmsg.DeleteRecordsRequest) (func(*kmsg.DeleteRecordsResponse) error, error) {
 	cuts := newRequest[struct{}](c, kmsg.DeleteRecords, c.lock())
 	defer c.mu.Unlock()
+	cuts.held = c.held
 	var affected []*partition
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			if o := cuts.add(address{topic: t.Topic, index: p.Partition}, fields(nil).number("at", p.Offset), struct{}{}); o != nil {
 				affected = append(affected, o.partition)
 				o.partition.cuts++
+				o.partition.cutoff = max(o.partition.cutoff, p.Offset)
+				if p.Offset == -1 {
+					o.partition.cutoff = wholeLog
+				}
 			}
 		}
 	}
@@ -91,16 +104,25 @@ func (c *connection) deleteRecords(req *kmsg.DeleteRecordsRequest) (func(*kmsg.D
 				}
 			}
 		}
-		c.unknownDeletion = c.unknownDeletion || len(cuts.open) > 0
-		cuts.fail(now, 0)
+		for o := range cuts.rest {
+			c.noteUnknownCut(o.partition.topic)
+			o.complete(now, unknown, nil)
+		}
 		return nil
 	}, nil
+}
+
+func (r *Recorder) noteUnknownCut(t *topic) {
+	t.unknownCut = true
+	r.allowUndoneCuts(t)
 }
 
 func (c *connection) completeCut(o *operation, reply *kmsg.DeleteRecordsResponseTopicPartition, now int64) {
 	o.partition.cutFailed = reply.ErrorCode == kerr.UnknownServerError.Code
 	if reply.ErrorCode != 0 {
-		c.unknownDeletion = c.unknownDeletion || kerr.IsRetriable(kerr.ErrorForCode(reply.ErrorCode))
+		if kerr.IsRetriable(kerr.ErrorForCode(reply.ErrorCode)) {
+			c.noteUnknownCut(o.partition.topic)
+		}
 		o.refuse(now, reply.ErrorCode)
 		return
 	}

@@ -1,54 +1,51 @@
 package kafkarecord
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
-	"purgelab/internal/excerpt"
+	"purgelab/linearizability/history"
 	"purgelab/model/broker"
 )
 
-// Omission is something that a recording does not check.
-type Omission struct{ What, Why string }
-
-// omission is a kind of request or reply that the history lacks, wholly or in part.
+// omission is a kind of request or reply that the history lacks, and that promises nothing about the recording's writes.
 type omission int
 
 const (
 	unacknowledgedWrites omission = iota
-	unreplicatedWrites
 	shortFetches
 	laggingFetches
 	redirectedFetches
-	compactedFetches
 	unstableCommits
 	earlierCommits
 	outdatedCommits
-	otherQueries
-	shareFetches
 	replicaRequests
 	internalRequests
-	unknownPartitions
 	omissions
 )
 
 // omissionTexts has a format for the count as each Why.
-var omissionTexts = [omissions]Omission{
-	unacknowledgedWrites: {"loss of writes with acks=0", "%d were not found in the log, and Kafka may lose such a write"},
-	unreplicatedWrites:   {"loss of writes with acks=1", "%d were not seen to be replicated before a change of leader, a deletion or the end"},
-	shortFetches:         {"empty fetches below the high watermark", "%d left out, because a byte limit or a slow broker may explain them"},
-	laggingFetches:       {"fetches from a replica that lags", "%d left out in partitions whose leader changed, or that a follower served"},
-	redirectedFetches:    {"fetches that name another replica or a diverging epoch", "%d left out"},
-	compactedFetches:     {"compaction", "%d reads of compacted topics left out, because their offsets may have gaps"},
-	unstableCommits:      {"reads of a transaction's commit", "%d left out, because they lack RequireStable"},
-	earlierCommits:       {"commits from before the recording", "%d reads left out"},
-	outdatedCommits:      {"refused commits of members that were assigned a deleted topic", "%d left out"},
-	otherQueries:         {"ListOffsets in version 0, or for a timestamp below -2", "%d left out"},
-	shareFetches:         {"share groups", "%d fetches left out"},
-	replicaRequests:      {"requests with a replica ID", "%d left out"},
-	internalRequests:     {"internal topics", "%d requests left out"},
-	unknownPartitions:    {"requests with an unknown topic ID, a negative partition or an empty name", "%d left out"},
+var omissionTexts = [omissions]history.Omission{
+	unacknowledgedWrites: {What: "loss of writes with acks=0", Why: "%d were not found in the log, and Kafka may lose such a write"},
+	shortFetches:         {What: "empty fetches below the high watermark", Why: "%d left out, because a byte limit or a slow broker may explain them"},
+	laggingFetches:       {What: "fetches from a replica that lags", Why: "%d left out in partitions whose leader changed, or that a follower served"},
+	redirectedFetches:    {What: "fetches that name another replica or a diverging epoch", Why: "%d left out"},
+	unstableCommits:      {What: "reads of a commit before its transaction's marker", Why: "%d left out, because they lack RequireStable"},
+	earlierCommits:       {What: "commits from before the recording", Why: "%d reads left out"},
+	outdatedCommits:      {What: "refused commits of members that were assigned a deleted topic", Why: "%d left out"},
+	replicaRequests:      {What: "requests with a replica ID", Why: "%d left out"},
+	internalRequests:     {What: "internal topics", Why: "%d requests left out"},
 }
+
+// These leave out a reply that does promise something, so they prevent a pass of their topic.
+var (
+	transactionalRecords = history.Omission{What: "transactions", Why: "aborted records count as written, and isolation and the last stable offset are left out"}
+	compactedReads       = history.Omission{What: "compaction", Why: "reads with gaps are left out"}
+	otherQueries         = history.Omission{What: "ListOffsets in version 0, or for a timestamp below -2", Why: "their replies are left out"}
+	starvedShares        = history.Omission{What: "a share group that got no records", Why: "the history lacks the offset at which the broker began it"}
+	stalledClients       = history.Omission{What: "a client that got no records", Why: "its last fetches were empty, and only the recorder got the record that they asked for"}
+)
 
 func (r *Recorder) omit(o omission) {
 	if r.history != nil {
@@ -56,42 +53,75 @@ func (r *Recorder) omit(o omission) {
 	}
 }
 
-func (r *Recorder) listOmissions() (all []Omission) {
-	if r.transactional {
-		all = append(all, Omission{"transactions", "aborted records count as written, and isolation and the last stable offset are not checked"})
+// leaveUnchecked prevents a pass of a topic.
+func (r *Recorder) leaveUnchecked(t *topic, o history.Omission) {
+	if r.history != nil && !slices.Contains(t.unchecked, o.What) {
+		t.unchecked, o.Undecided = append(t.unchecked, o.What), true
+		r.use(t)
+		r.topicEvent(t, history.OmissionEvent, o, r.now)
 	}
-	if t := r.expiredTopic(); t != nil {
-		all = append(all, Omission{"loss of the oldest records", "the retention of the topic " + excerpt.Name(t.name) + " may have removed some"})
-	}
-	for o, count := range r.omitted {
-		if count > 0 {
-			all = append(all, Omission{omissionTexts[o].What, fmt.Sprintf(omissionTexts[o].Why, count)})
-		}
-	}
-	return all
 }
 
-func (r *Recorder) expiredTopic() *topic {
+// The allowances that a correct broker may need for a topic.
+const (
+	// holes are left by markers, and by open writes that nobody has read: the checker would try each subset of those.
+	holes      = broker.Holes
+	undoneCuts = broker.UndoneCuts
+)
+
+func (t *topic) allows(a broker.Allowance) bool { return slices.Contains(t.allowances, a) }
+
+func (r *Recorder) allow(t *topic, a broker.Allowance) {
+	if !t.allows(a) {
+		t.allowances = append(t.allowances, a)
+		r.topicEvent(t, history.AllowEvent, map[string][]broker.Allowance{"allow": {a}}, r.now)
+	}
+}
+
+// topicEvent writes an event, or keeps it until the history has an operation of the topic.
+func (r *Recorder) topicEvent(t *topic, f string, value any, time int64) {
+	t.events = history.AppendTopicEvent(t.events, f, t.name, value, time)
+	if t.used {
+		r.use(t)
+	}
+}
+
+// use gives the history the events of a topic.
+func (r *Recorder) use(t *topic) {
+	t.used = true
+	if t.declared == nil {
+		r.declareLimits(t, t.inForce(), t.bornAt)
+	}
+	if r.history != nil {
+		r.history.buffer, t.events = append(r.history.buffer, t.events...), nil
+	}
+}
+
+// finalEvents returns the omissions and errors that the history does not have yet.
+func (r *Recorder) finalEvents() (lines []byte) {
+	for kind, count := range r.omitted {
+		if o := omissionTexts[kind]; count > 0 {
+			o.Why = fmt.Sprintf(o.Why, count)
+			lines = history.AppendTopicEvent(lines, history.OmissionEvent, "", o, r.now)
+		}
+	}
+	for _, text := range r.summary.Errors {
+		lines = history.AppendTopicEvent(lines, history.ErrorEvent, "", history.Omission{Why: text}, r.now)
+	}
 	for _, t := range r.sortedTopics() {
-		if t.used && t.mayHaveExpired(r.began) {
-			return t
+		if text := cmp.Or(t.missed, r.missedAnywhere); text != "" && t.used {
+			lines = history.AppendTopicEvent(lines, history.ErrorEvent, t.name, history.Omission{Why: text}, r.now)
 		}
 	}
-	return nil
+	return lines
 }
 
-// allowances returns those that the user has named, and those that a correct broker needs in this recording.
-func (r *Recorder) allowances() []string {
-	allow := slices.Clone(r.options.Allow)
-	add := func(a broker.Allowance, needed bool) {
-		if needed {
-			allow = append(allow, string(a))
-		}
+// missWrite reports that the history may lack a write to a topic, or with nil to any. Its failure would prove nothing.
+func (r *Recorder) missWrite(t *topic, err error) {
+	r.addError(err)
+	if t == nil {
+		r.missedAnywhere = err.Error()
+	} else {
+		t.missed = err.Error()
 	}
-	// Markers take up offsets. So do open writes that nobody has read, and the checker would try each subset of them.
-	add(broker.Holes, r.transactional || r.omitted[unacknowledgedWrites] > 0 || r.omitted[unreplicatedWrites] > 0)
-	add(broker.UndoneCuts, r.unknownDeletion && r.changedLeader)
-	add(broker.Retention, r.expiredTopic() != nil)
-	slices.Sort(allow)
-	return slices.Compact(allow)
 }

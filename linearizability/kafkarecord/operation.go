@@ -2,6 +2,7 @@ package kafkarecord
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -25,6 +26,8 @@ func (f fields) text(name, s string) fields {
 	quoted, _ := json.Marshal(s) // a string cannot fail
 	return append(f.key(name), quoted...)
 }
+
+func (f fields) flag(name string) fields { return append(f.key(name), "true"...) }
 
 // bound adds an offset of a reply, unless the reply lacks it.
 func (f fields) bound(name string, offset int64) fields {
@@ -56,6 +59,10 @@ type operation struct {
 	key       kmsg.Key
 	call      int64
 	ask       fields
+	// wire holds the members of the field on_wire, except the connection.
+	wire fields
+	// detached marks an operation that does not take effect in the order of its connection.
+	detached bool
 }
 
 // lane is a process of the history. A process runs one operation at a time, so a connection has as many lanes for a
@@ -94,7 +101,7 @@ func (o *operation) complete(now int64, outcome string, answer fields) {
 // outcome, the checker does not count it among the requests that the broker has failed to serve in a row.
 func (o *operation) leaveOpen() {
 	if o.key == kmsg.Produce || o.key == kmsg.OffsetCommit {
-		o.ask = append(o.ask.key("no_reply"), "true"...)
+		o.ask = o.ask.flag("no_reply")
 	}
 	if o.from.history != nil {
 		o.invoke(o.from.newProcess())
@@ -102,11 +109,35 @@ func (o *operation) leaveOpen() {
 }
 
 func (o *operation) invoke(process int) {
-	o.partition.topic.used = true
-	if !o.from.own {
-		o.from.summary.Operations++
+	c, t := o.from, o.partition.topic
+	if !t.used {
+		c.use(t)
 	}
-	o.from.history.event(process, "invoke", o, o.ask, o.call)
+	if !c.own {
+		c.summary.Operations++
+	}
+	// The connection matters only to a write, and to a request that was sent behind one.
+	wire := o.wire
+	if writes := isWrite(o.key); !o.detached && (writes || o.call < c.wroteAt) {
+		wire = slices.Clip(wire).number("connection", int64(c.number))
+		if writes {
+			c.wroteAt = c.now
+		}
+	}
+	value := o.ask
+	if len(wire) > 0 {
+		value = append(append(append(value.key("on_wire"), '{'), wire...), '}')
+	}
+	c.history.event(process, "invoke", o, value, o.call)
+}
+
+func isWrite(key kmsg.Key) bool {
+	return key == kmsg.Produce || key == kmsg.DeleteRecords || key == kmsg.OffsetCommit || key == kmsg.OffsetDelete
+}
+
+// isRefusal reports whether an error says that the request is wrong, so that it has changed nothing.
+func isRefusal(code int16) bool {
+	return code != 0 && code != kerr.UnknownServerError.Code && !kerr.IsRetriable(kerr.ErrorForCode(code)) || code == kerr.UnknownTopicOrPartition.Code
 }
 
 // refuse writes an operation whose reply is an error.
@@ -137,6 +168,10 @@ type request[T any] struct {
 	call  int64
 	order []address
 	open  map[address]*part[T]
+	// held is the time at which the client sent a request that the recorder has held, or 0.
+	held int64
+	// unknownIDs holds the addresses whose topic the recorder does not know.
+	unknownIDs []address
 }
 
 type part[T any] struct {
@@ -151,8 +186,9 @@ func newRequest[T any](c *connection, key kmsg.Key, call int64) *request[T] {
 // add adds the operation for a partition. It returns nil if that cannot be recorded.
 func (r *request[T]) add(at address, ask fields, detail T) *part[T] {
 	switch t := r.from.topicOf(at.topic, at.id); {
-	case t == nil || at.index < 0:
-		r.from.omit(unknownPartitions)
+	case t == nil:
+		r.unknownIDs = append(r.unknownIDs, at)
+	case at.index < 0: // no broker has it
 	case t.internal:
 		r.from.omit(internalRequests)
 	default:
@@ -160,10 +196,20 @@ func (r *request[T]) add(at address, ask fields, detail T) *part[T] {
 		if repeated := r.open[at]; repeated != nil { // the reply cannot say which of the two it is for
 			repeated.leaveOpen()
 		}
-		r.order, r.open[at] = append(r.order, at), &part[T]{operation{r.from, t.partition(at.index), r.key, r.call, ask}, detail}
+		r.order, r.open[at] = append(r.order, at), &part[T]{operation{from: r.from, partition: t.partition(at.index), key: r.key, call: r.call, ask: ask}, detail}
+		if r.held != 0 {
+			r.open[at].wire = fields(nil).number("held", r.held)
+		}
 		return r.open[at]
 	}
 	return nil
+}
+
+// checkRecorded reports an error if the broker has served a part of the request that the history lacks.
+func (r *request[T]) checkRecorded(at address, code int16) {
+	if code == 0 && slices.Contains(r.unknownIDs, at) {
+		r.from.missWrite(nil, fmt.Errorf("the broker has served a %s for a topic ID that no reply had named", r.key.Name()))
+	}
 }
 
 // take removes and returns the operation for a partition of the reply, or nil.

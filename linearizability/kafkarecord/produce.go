@@ -1,7 +1,11 @@
 package kafkarecord
 
 import (
+	"fmt"
+	"math"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -10,7 +14,8 @@ import (
 //
 //   - With acks=0 there is no reply; see unacknowledged.go.
 //   - With acks=1 the leader replies before its followers have the records. The write completes when that broker shows
-//     a high watermark above it. If the leader changes, Kafka may lose the write, which therefore stays open.
+//     a high watermark above it. If the leader changes, Kafka may lose the write, which therefore stays open. A pass
+//     still needs a read of it.
 
 // maxUnreplicated limits the writes of a partition that wait for its high watermark. Beyond it they stay open.
 const maxUnreplicated = 4096
@@ -20,16 +25,19 @@ type write struct {
 	batches
 	// committed is the highest end that a reply had shown before the call.
 	committed int64
+	// sentMillis is the wall clock at the call.
+	sentMillis int64
 }
 
 // unreplicated is a write that waits for the high watermark to reach its end.
 type unreplicated struct {
 	*operation
-	first, end int64
+	first, end, acknowledged int64
 }
 
 func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceResponse) error, error) {
 	var decoded []batches
+	unreadable := map[address]error{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			b, err := c.decodeBatches(p.Records)
@@ -37,7 +45,7 @@ func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceRespon
 				err = errInvalidBatch
 			}
 			if err != nil {
-				return nil, protocolErrorf("a request of Produce v%d: %w", req.Version, err)
+				b, unreadable[address{topic: t.Topic, id: t.TopicID, index: p.Partition}] = batches{}, err
 			}
 			decoded = append(decoded, b)
 		}
@@ -60,6 +68,7 @@ func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceRespon
 		for o := range writes.rest {
 			c.awaitRead(o)
 		}
+		c.missUnanswered(unreadable)
 		return nil, nil
 	}
 	return func(resp *kmsg.ProduceResponse) error {
@@ -68,30 +77,56 @@ func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceRespon
 		for i := 0; resp != nil && i < len(resp.Topics); i++ {
 			t := &resp.Topics[i]
 			for _, p := range t.Partitions {
-				if o := writes.take(address{topic: t.Topic, id: t.TopicID, index: p.Partition}); o != nil {
+				at := address{topic: t.Topic, id: t.TopicID, index: p.Partition}
+				writes.checkRecorded(at, p.ErrorCode)
+				if o := writes.take(at); o != nil {
 					c.completeWrite(o, &p, acks, now)
+				} else if unreadable[at] != nil && p.ErrorCode == 0 {
+					c.missWrite(c.topicOf(at.topic, at.id), fmt.Errorf("the broker has accepted a Produce that cannot be recorded: %w", unreadable[at]))
 				}
+				delete(unreadable, at)
 			}
 		}
 		for o := range writes.rest {
-			o.partition.soleWriter = nil
+			o.partition.soleWriter, o.partition.writtenAt = nil, now
+			c.noteStored(o)
 			o.complete(now, unknown, nil)
 		}
+		c.missUnanswered(unreadable)
 		return nil
 	}, nil
 }
 
-func (c *connection) beginWrite(o *part[write], acks int16) {
-	p := o.partition
-	o.ask, o.detail.committed = describeWrite(&o.detail.batches, p.topic.appendTime), p.end
-	c.transactional = c.transactional || o.detail.transactional
-	for i := range o.detail.records {
-		timestamp := o.detail.records[i].timestamp
-		p.topic.noteTimestamp(timestamp)
-		if acks != 0 {
-			p.acknowledgedUntil = max(p.acknowledgedUntil, timestamp)
+// missUnanswered reports the writes without a reply that the recorder cannot decode, although they may be valid.
+func (c *connection) missUnanswered(unreadable map[address]error) {
+	for at, err := range unreadable {
+		if err != errInvalidBatch && err != errChecksum {
+			c.missWrite(c.topicOf(at.topic, at.id), fmt.Errorf("the broker may have stored a Produce that cannot be recorded: %w", err))
 		}
 	}
+}
+
+// noteStored records that the broker may have stored a write.
+func (r *Recorder) noteStored(o *part[write]) {
+	if o.detail.transactional {
+		r.leaveUnchecked(o.partition.topic, transactionalRecords)
+	}
+}
+
+func (c *connection) beginWrite(o *part[write], acks int16) {
+	p := o.partition
+	o.detail.committed, o.detail.sentMillis = p.end, time.Now().UnixMilli()
+	describeWrite(o, p.topic.appendTime)
+	if o.detail.transactional {
+		c.noteTransaction(p.topic)
+	}
+	if _, asked := c.undescribed[p.topic]; !asked && p.topic.describedAt == 0 && p.writtenAt <= p.topic.bornAt {
+		c.describeSoon(p.topic, o.call)
+	}
+	for i := 0; i < len(o.detail.records) && acks != 0; i++ {
+		p.acknowledgedUntil = max(p.acknowledgedUntil, o.detail.records[i].timestamp)
+	}
+	p.writtenAt, p.sent = o.call, p.sent+int64(len(o.detail.records))
 	if !p.written {
 		p.written, p.soleWriter = true, c
 	} else if p.soleWriter != c {
@@ -102,9 +137,10 @@ func (c *connection) beginWrite(o *part[write], acks int16) {
 	}
 }
 
-// describeWrite returns the arguments of a Produce. With the producer and the sequence number, the checker recognizes a retry.
-func describeWrite(b *batches, appendTime bool) fields {
-	ask := append(make(fields, 0, 20*len(b.records)+80).key("payloads"), '[')
+// describeWrite sets the arguments of a Produce. With the producer and the sequence number, the checker recognizes a retry.
+func describeWrite(o *part[write], appendTime bool) {
+	b := &o.detail.batches
+	ask := append(make(fields, 0, 20*len(b.records)+160).key("payloads"), '[')
 	for i := range b.records {
 		r := &b.records[i]
 		r.appendTime = appendTime
@@ -115,7 +151,44 @@ func describeWrite(b *batches, appendTime bool) fields {
 		const epochBits, sessionMask = 16, 1<<63 - 1
 		ask = ask.number("session", (b.producer<<epochBits|int64(b.epoch))&sessionMask).number("sequence", int64(b.sequence))
 	}
-	return ask
+	size := b.bytes
+	if o.partition.topic.recompresses {
+		size = max(size, b.plainBytes+b.plainBytes/compressionOverhead)
+	}
+	if b.transactional {
+		size += markerBytes
+	}
+	o.ask, o.wire = ask, appendAges(make(fields, 0, 64).number("bytes", size), &o.detail)
+}
+
+const (
+	// A codec may enlarge a batch by one part in compressionOverhead, and the marker of a transaction has markerBytes.
+	compressionOverhead, markerBytes = 5, 78
+	// sameAgeMillis is the range within which the records of a write all count as the oldest.
+	sameAgeMillis = 1000
+)
+
+// appendAges adds how old the records of a write are. One without a timestamp, or with a future one, ages from its arrival.
+func appendAges(f fields, w *write) fields {
+	age := func(r *record) int64 {
+		if r.appendTime || r.timestamp < 0 {
+			return 0
+		}
+		return max(w.sentMillis-r.timestamp, 0)
+	}
+	oldest, newest := int64(0), int64(math.MaxInt64)
+	for i := range w.records {
+		oldest, newest = max(oldest, age(&w.records[i])), min(newest, age(&w.records[i]))
+	}
+	if oldest-newest <= sameAgeMillis {
+		return f.number("age_ms", oldest)
+	}
+	f = append(f.key("age_ms"), '[')
+	for i := range w.records {
+		f = append(strconv.AppendInt(f, age(&w.records[i]), 10), ',')
+	}
+	f[len(f)-1] = ']'
+	return f
 }
 
 func (c *connection) completeWrite(o *part[write], reply *kmsg.ProduceResponseTopicPartition, acks int16, now int64) {
@@ -124,17 +197,25 @@ func (c *connection) completeWrite(o *part[write], reply *kmsg.ProduceResponseTo
 	if p.soleWriter == c && reply.ErrorCode == 0 {
 		p.earlier = max(p.earlier, first)
 	}
-	p.soleWriter = nil
+	p.soleWriter, p.writtenAt = nil, now
+	if reply.ErrorCode == 0 || isRefusal(reply.ErrorCode) {
+		p.answered += int64(len(o.detail.records))
+	}
+	if !isRefusal(reply.ErrorCode) {
+		c.noteStored(o)
+	}
 	if reply.ErrorCode != 0 {
 		c.learnLeader(p, reply.CurrentLeader.LeaderID, reply.CurrentLeader.LeaderEpoch)
 		o.refuse(now, reply.ErrorCode)
 		return
 	}
 	if appendTime := usesAppendTime(&o.detail.batches, reply, p.topic); appendTime != o.detail.records[0].appendTime {
-		p.topic.appendTime, o.ask = appendTime, describeWrite(&o.detail.batches, appendTime)
+		p.topic.appendTime = appendTime
+		describeWrite(o, appendTime)
 	}
 	if first == 0 && p.topic.deletions > 0 { // a broker that lags may have acknowledged writes for the deleted topic
 		c.abandonUnreplicated(p)
+		p.firstWrittenAt, p.returned = now, 0
 		if p.writtenBy == "" { // and shown its bounds
 			p.start, p.end = 0, 0
 		}
@@ -146,7 +227,8 @@ func (c *connection) completeWrite(o *part[write], reply *kmsg.ProduceResponseTo
 		return
 	}
 	c.served(&o.operation, -1, -1)
-	p.unreplicated = append(p.unreplicated, unreplicated{new(o.operation), first, end})
+	o.wire = o.wire.flag("unreplicated")
+	p.unreplicated = append(p.unreplicated, unreplicated{new(o.operation), first, end, now})
 	c.wakeWatcher()
 	deposed := o.call <= p.electedAt || p.electedAt > 0 && first < committed // a leader may not yet know of its successor
 	if deposed || o.call < p.topic.changedAt || len(p.unreplicated) > maxUnreplicated {
@@ -176,7 +258,8 @@ func (c *connection) confirmReplication(p *partition, highWatermark, now int64) 
 
 func (r *Recorder) abandonUnreplicated(p *partition) {
 	for _, w := range p.unreplicated {
-		r.omit(unreplicatedWrites)
+		r.allow(p.topic, holes)
+		w.wire = w.wire.number("acknowledged", w.acknowledged)
 		w.leaveOpen()
 	}
 	p.unreplicated = nil

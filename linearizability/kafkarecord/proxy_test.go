@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -13,15 +14,20 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/internal/suite"
 )
+
+// hangsUp is the reply with which a stubBroker closes the connection.
+var hangsUp = []byte{0}
 
 // stubBroker answers ApiVersions and Metadata, and gives each other frame to a function. That returns the reply's frame, or nil.
 func stubBroker(t *testing.T, answer func(frame []byte) []byte) (address string) {
@@ -40,11 +46,15 @@ func stubBroker(t *testing.T, answer func(frame []byte) []byte) (address string)
 			case kmsg.ApiVersions:
 				reply = replyTo(frame, &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{
 					{ApiKey: kmsg.Metadata.Int16(), MaxVersion: 9}, {ApiKey: kmsg.Fetch.Int16(), MaxVersion: 99}, {ApiKey: kmsg.Heartbeat.Int16(), MaxVersion: 99},
+					{ApiKey: kmsg.Produce.Int16(), MaxVersion: 9}, // without it, franz-go takes every request to be supported
 				}})
 			case kmsg.Metadata:
 				reply = replyTo(frame, &kmsg.MetadataResponse{})
 			default:
 				reply = answer(frame)
+			}
+			if slices.Equal(reply, hangsUp) {
+				return
 			}
 			if _, err := conn.Write(reply); err != nil {
 				return
@@ -196,22 +206,8 @@ func must[T any](v T, err error) T {
 }
 
 func TestClientsBadBytesAreRefused(t *testing.T) {
-	valid := frameOf(produceRequest("t", 0, -1, batchAt(0, "a")))
-	corrupt, old, newer := batchAt(0, "a"), batchAt(0, "a"), slices.Clone(valid)
-	corrupt[len(corrupt)-1]++
-	old[magicAt], newer[7] = 1, 99
-	claimsSize := func(b *kmsg.RecordBatch) {
-		b.Attributes, b.Records = int16(kgo.CodecSnappy), binary.AppendUvarint(nil, MaxFrame+1)
-	}
 	for cause, frame := range map[string][]byte{
 		"exceeds the limit of 128 MiB, or is not":         binary.BigEndian.AppendUint32(nil, MaxFrame+1),
-		"does not begin with a header":                    framed([]byte("abc")),
-		"a request of Produce v9 cannot be decoded":       framed(valid[sizeBytes : len(valid)-9]),
-		"Produce v99 is newer":                            newer,
-		"wrong checksum":                                  frameOf(produceRequest("t", 0, -1, corrupt)),
-		"the format v1":                                   frameOf(produceRequest("t", 0, -1, old)),
-		"a record batch cannot be decoded":                frameOf(produceRequest("t", 0, -1, batchAt(0, "a", func(b *kmsg.RecordBatch) { b.NumRecords++ }))),
-		"a decompressed batch exceeds the limit of 128":   frameOf(produceRequest("t", 0, -1, batchAt(0, "a", claimsSize))),
 		"SASLHandshake v0 can be recorded only with PLAI": frameOf(&kmsg.SASLHandshakeRequest{Mechanism: "GSSAPI"}),
 	} {
 		r := start(t, time.Second, stubBroker(t, func([]byte) []byte {
@@ -222,6 +218,65 @@ func TestClientsBadBytesAreRefused(t *testing.T) {
 		client.send(frame)
 		client.requireDisconnected()
 		require.Contains(t, strings.Join(stop(t, r).Errors, "\n"), cause)
+	}
+}
+
+// Only a broker that accepts such a request makes the recording incomplete.
+func TestInvalidRequestsReachTheBroker(t *testing.T) {
+	valid := frameOf(produceRequest("t", 0, -1, batchAt(0, "a")))
+	corrupt, old, newer := batchAt(0, "a"), batchAt(0, "a"), slices.Clone(valid)
+	corrupt[len(corrupt)-1]++
+	old[magicAt], newer[7] = 1, 99
+	claimsSize := func(b *kmsg.RecordBatch) {
+		b.Attributes, b.Records = int16(kgo.CodecSnappy), binary.AppendUvarint(nil, MaxFrame+1)
+	}
+	for cause, frame := range map[string][]byte{
+		"does not begin with a header":                  framed([]byte("abc")),
+		"a request of Produce v9 cannot be decoded":     framed(valid[sizeBytes : len(valid)-9]),
+		"Produce v99 is newer":                          newer,
+		"wrong checksum":                                frameOf(produceRequest("t", 0, -1, corrupt)),
+		"the format v1":                                 frameOf(produceRequest("t", 0, -1, old)),
+		"a record batch cannot be decoded":              frameOf(produceRequest("t", 0, -1, batchAt(0, "a", func(b *kmsg.RecordBatch) { b.NumRecords++ }))),
+		"a decompressed batch exceeds the limit of 128": frameOf(produceRequest("t", 0, -1, batchAt(0, "a", claimsSize))),
+	} {
+		for _, accepts := range []bool{false, true} {
+			reply := produced(0, 0, -1)
+			reply.Topics[0].Partitions[0].ErrorCode = either(accepts, kerr.CorruptMessage.Code, 0)
+			_, _, undecodable := decodeRequest(frame)
+			closes := undecodable != nil && !accepts
+			var forwarded atomic.Bool
+			r := start(t, time.Second, stubBroker(t, func(got []byte) []byte {
+				forwarded.Store(slices.Equal(got, frame))
+				return either(closes, replyTo(valid, reply), hangsUp)
+			}))
+			client := dial(t, r.Address())
+			if closes {
+				client.send(frame)
+				client.requireDisconnected()
+			} else {
+				require.Equal(t, replyTo(valid, reply), client.exchange(frame), cause)
+			}
+			client.Close()
+			require.True(t, forwarded.Load(), cause)
+			if errors := stop(t, r).Errors; accepts {
+				require.Contains(t, strings.Join(errors, "\n"), cause)
+			} else {
+				require.Empty(t, errors, cause)
+			}
+		}
+	}
+}
+
+func TestRepliesHaveTheUsersHostAndPort(t *testing.T) {
+	var broker string
+	broker = stubBroker(t, func(frame []byte) []byte {
+		return replyTo(frame, &kmsg.FindCoordinatorResponse{Host: "localhost", Port: int32(must(net.ResolveTCPAddr("tcp", broker)).Port)})
+	})
+	for listen, want := range map[string]string{"localhost:0": "localhost", "127.0.0.1:0": "127.0.0.1"} {
+		r := startWith(t, Options{Bootstrap: []string{broker}, Listen: listen, Patience: time.Second})
+		named := dial(t, r.Address()).request(&kmsg.FindCoordinatorRequest{}).(*kmsg.FindCoordinatorResponse)
+		require.Equal(t, want, named.Host)
+		require.Equal(t, r.Address(), net.JoinHostPort(named.Host, fmt.Sprint(named.Port)))
 	}
 }
 
@@ -269,16 +324,16 @@ func TestOpenRequestsEndWithAnUnknownOutcome(t *testing.T) {
 		return nil
 	}))
 	client := dial(t, r.Address())
-	client.send(append(frameOf(produceRequest("t", 0, -1, batchAt(0, "a"))), frameOf(deleteRecordsRequest("t", 1))...))
+	client.send(append(frameOf(produceRequest("t", 0, -1, batchAt(0, "a"))), frameOf(commitRequest("t", 0, 1))...))
 	received.Wait()
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	summary, err := r.Finish(interrupted)
+	summary, err := r.Finish(interrupted, nil)
 	require.NoError(t, err)
 	o := judge(t, r.options.Out, summary)
 	require.Equal(t, []string{"the final read is incomplete: it was interrupted"}, o.Errors)
 	require.Equal(t, 2, o.Operations)
-	require.Equal(t, 3, strings.Count(o.text, `"type":"info"`), "with the contract")
+	require.Equal(t, 2, strings.Count(o.text, `"type":"info"`)-strings.Count(o.text, "nemesis"))
 }
 
 func TestCredentialsStayOutOfTheHistory(t *testing.T) {

@@ -5,8 +5,8 @@
 // the time after the reply has arrived, so the operation's interval contains the broker's own.
 //
 // The history must hold only what a correct broker promises. A reply that promises less than it seems to, such as an
-// empty Fetch at a byte limit, is left out by a rule of the protocol. No rule depends on the client, and the Summary
-// counts what each has left out.
+// empty Fetch at a byte limit, is left out by a rule of the protocol. No rule depends on the client. The recorder gives
+// no verdict: it writes the limits and allowances of each topic, its omissions and its errors into the history.
 //
 //	listener.go    the listeners, and the addresses in replies
 //	connection.go  forwards the frames of one connection, and pairs replies with requests
@@ -17,17 +17,22 @@
 //	history.go     the file, and its contract
 //	produce.go     the rule for that request; likewise fetch.go, offsets.go, topics.go, commits.go and transactions.go
 //	unacknowledged.go  finds the writes with acks=0
-//	configs.go     the settings of a topic that the rules depend on
-//	omissions.go   words what is not checked
+//	stalled.go     the empty fetches for which the protocol has no reason
+//	share.go       the reads of share groups
+//	members.go     the members of groups
+//	settings.go    the settings of a topic, and its limits over time
+//	omissions.go   the events for what is allowed, left out or missed
 //	survey.go      the recorder's own client, and what it asks before the recording
 //	watch.go       what it asks during the recording
-//	finalread.go   reads every partition and commit at the end
+//	hold.go        delays the requests that remove evidence
+//	readback.go    reads records and commits, before those requests and at the end
 //
-// The recorder's memory grows with the topics, groups and connections, and not with the requests. The names in
+// The recorder's memory grows with the topics, groups, members and connections, and not with the requests. The names in
 // parentheses in comments are functions of Apache Kafka.
 package kafkarecord
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +44,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"purgelab/linearizability/history"
 )
 
 // Options configure a Recorder.
@@ -55,16 +62,18 @@ type Options struct {
 	SASL sasl.Mechanism
 	// Patience is how long the recorder repeats its own requests while none makes progress.
 	Patience time.Duration
+	// MaxDeletionDelay, if not 0, is the time within which every broker must apply the deletion of a topic. By default
+	// that is history.DefaultDeletionDelay, and there is no bound if a broker may have been cut off.
+	MaxDeletionDelay time.Duration
 	// Warn is called with each new entry of Summary.Errors.
 	Warn func(text string)
 }
 
-// Summary says what a history lacks.
+// Summary describes a finished recording.
 type Summary struct {
 	// Operations counts those of the clients.
 	Operations int
-	Omissions  []Omission
-	// Errors lists what the recorder could not forward or read. Each prevents a pass.
+	// Errors lists what the recorder could not forward or read. The history has each as an event.
 	Errors []string
 }
 
@@ -89,11 +98,15 @@ type Recorder struct {
 	began       time.Time
 	now         int64 // the last time that lock has returned
 	connections map[*connection]bool
-	closed      bool // to clients
+	closed      bool   // to clients
+	mayAsk      bool   // the brokers answer the recorder's own client
+	accepted    uint32 // counts the connections
 	processes   int
 	scratch     fields // the memory for the records of a reply
 	summary     Summary
 	omitted     [omissions]int
+	// missedAnywhere is an error after which any topic may lack a write, or "".
+	missedAnywhere string
 }
 
 // Start connects to the cluster, creates the history, and begins to serve clients.
@@ -117,13 +130,13 @@ func (r *Recorder) start(ctx context.Context) error {
 		return err
 	}
 	answered := r.survey(ctx)
-	history, err := createHistory(r.options.Out)
+	file, err := createHistory(r.options.Out)
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.history = history
+	r.history, r.mayAsk = file, answered
 	r.acceptClients()
 	r.stopWatching = r.watch(answered)
 	return nil
@@ -133,14 +146,18 @@ func (r *Recorder) start(ctx context.Context) error {
 func (r *Recorder) Address() string { return strings.Join(r.addresses, ",") }
 
 // Finish disconnects the clients, reads every partition and commit that they have used, and completes the history. It
-// completes the history even if ctx ends the reading. The error is that of the file.
-func (r *Recorder) Finish(ctx context.Context) (Summary, error) {
+// completes the history even if ctx ends the reading. A failure of the clients, if not nil, prevents a pass. The
+// error is that of the file.
+func (r *Recorder) Finish(ctx context.Context, failure error) (Summary, error) {
 	r.disconnectClients()
 	r.stopWatching()
 	if err := r.finalRead(ctx); err != nil {
 		r.report(fmt.Errorf("the final read is incomplete: %w", err))
 	}
 	r.disconnect()
+	if failure != nil {
+		r.summary.Errors = append(r.summary.Errors, failure.Error())
+	}
 	return r.closeHistory()
 }
 
@@ -155,11 +172,25 @@ func (r *Recorder) closeHistory() (Summary, error) {
 		}
 	}
 	r.abandonTransactions()
-	allow := r.allowances()
-	r.summary.Omissions = r.listOmissions()
-	err := r.history.close(allow, r.failedWithoutFault(), r.summary)
+	r.noteStarvedShares()
+	d := history.Declaration{Allow: slices.Compact(slices.Sorted(slices.Values(r.options.Allow)))}
+	if r.deletedTopic && r.boundsDeletions() {
+		d.MaxPurgeDelay = r.deletionDelay().String()
+	}
+	err := r.history.close(d, r.failedWithoutFault(), r.finalEvents())
 	r.history = nil
 	return r.summary, err
+}
+
+// boundsDeletions reports whether a broker is to blame if it serves a deleted topic after deletionDelay. One that has lost
+// its controller keeps serving, and the others only elect new leaders.
+func (r *Recorder) boundsDeletions() bool {
+	return r.options.MaxDeletionDelay > 0 || !r.replicated || !r.changedLeader && !r.lostBroker
+}
+
+func (r *Recorder) deletionDelay() time.Duration {
+	usual, _ := time.ParseDuration(history.DefaultDeletionDelay)
+	return cmp.Or(r.options.MaxDeletionDelay, usual)
 }
 
 // lock locks r.mu, and returns the time in microseconds. Times rise strictly, in the order in which the rules see
@@ -174,6 +205,10 @@ func (r *Recorder) lock() int64 {
 func (r *Recorder) report(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.addError(err)
+}
+
+func (r *Recorder) addError(err error) {
 	if text := err.Error(); len(r.summary.Errors) < maxErrors && !slices.Contains(r.summary.Errors, text) {
 		r.summary.Errors = append(r.summary.Errors, text)
 		if r.history != nil && r.options.Warn != nil {

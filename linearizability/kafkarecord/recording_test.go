@@ -1,9 +1,11 @@
 package kafkarecord
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +22,8 @@ import (
 type outcome struct {
 	Summary
 	*contract.Report
-	allow []string
-	text  string // of the history
+	allow []string // of any topic
+	text  string   // of the history
 }
 
 func start(t testing.TB, patience time.Duration, bootstrap ...string) *Recorder {
@@ -29,7 +31,7 @@ func start(t testing.TB, patience time.Duration, bootstrap ...string) *Recorder 
 }
 
 func startWith(t testing.TB, o Options) *Recorder {
-	o.Listen, o.Out = "127.0.0.1:0", filepath.Join(t.TempDir(), "history.jsonl")
+	o.Listen, o.Out = cmp.Or(o.Listen, "127.0.0.1:0"), filepath.Join(t.TempDir(), "history.jsonl")
 	r, err := Start(t.Context(), o)
 	require.NoError(t, err)
 	t.Cleanup(r.disconnect)
@@ -37,7 +39,7 @@ func startWith(t testing.TB, o Options) *Recorder {
 }
 
 func finish(t testing.TB, r *Recorder) outcome {
-	summary, err := r.Finish(t.Context())
+	summary, err := r.Finish(t.Context(), nil)
 	require.NoError(t, err)
 	return judge(t, r.options.Out, summary)
 }
@@ -54,11 +56,16 @@ func judge(t testing.TB, path string, summary Summary) outcome {
 	require.NoError(t, err)
 	report, err := c.Judge(t.Context(), h, contract.Options{Timeout: time.Minute})
 	require.NoError(t, err)
-	return outcome{summary, report, h.Declared.Allow, string(text)}
+	allow := h.Declared.Allow
+	for _, o := range h.Operations() {
+		allow = append(allow, o.Under().Allowances()...)
+	}
+	slices.Sort(allow)
+	return outcome{summary, report, slices.Compact(allow), string(text)}
 }
 
 func (o outcome) String() string {
-	return fmt.Sprintf("%s: %s\nerrors: %q\nomissions: %q", o.Total.Verdict, o.Total.Reason, o.Errors, o.Omissions)
+	return fmt.Sprintf("%s: %s\nerrors: %q\nomissions: %q", o.Total.Verdict, o.Total.Reason, o.Errors, o.NotJudged)
 }
 
 // requirePass requires a pass with exactly the given allowances. It keeps the history of any other outcome.
@@ -81,7 +88,13 @@ func (o outcome) requireFail(t testing.TB, reason string) {
 	require.Contains(t, o.Total.Reason, reason)
 }
 
-func (o outcome) omits(what string) bool { return strings.Contains(fmt.Sprint(o.Omissions), what) }
+func (o outcome) requireUndecided(t testing.TB, reason string) {
+	t.Helper()
+	require.Equal(t, verdict.Undecided, o.Total.Verdict, "%s", o)
+	require.Contains(t, o.Total.Reason, reason)
+}
+
+func (o outcome) omits(what string) bool { return strings.Contains(fmt.Sprint(o.NotJudged), what) }
 
 // newClient returns a client of franz-go that the test need not close.
 func newClient(t testing.TB, address string, options ...kgo.Opt) *kgo.Client {

@@ -3,7 +3,6 @@ package kafkarecord
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,6 +39,7 @@ func TestPartitionMayStarveAnother(t *testing.T) {
 		for range stalledFetches {
 			s.a.exchange(fetchRequest("t", 0, 0), fetchResponse(holding(either[int64](broken, 2, 0), batchAt(0, "ab")[:30]), holding(1, batchAt(0, "c"))))
 		}
+		s.recorder.read(0, holding(2, batchAt(0, "ab")))
 	})
 }
 
@@ -63,16 +63,17 @@ func TestRedirectionIsNoRead(t *testing.T) {
 func TestSessionImpliesEmptyFetches(t *testing.T) {
 	bothWays(t, 1, func(s *script, broken bool) {
 		s.a.write(-1, 0, "a")
+		s.a.read(0, holding(1, batchAt(0, "a")))
 		first, reply := fetchRequest("t", 1), fetchResponse(holding(1))
 		first.SessionEpoch, reply.SessionID = 0, 7
 		s.a.exchange(first, reply)
 		next := &kmsg.FetchRequest{ReplicaID: -1, ReplicaState: first.ReplicaState, SessionID: 7, SessionEpoch: 1}
 		s.a.exchange(next, &kmsg.FetchResponse{SessionID: 7})
 		s.a.write(-1, 1, "b")
-		s.a.exchange(next, &kmsg.FetchResponse{SessionID: 7, ThrottleMillis: either[int32](broken, 5, 0)})
+		s.a2.exchange(next, &kmsg.FetchResponse{SessionID: 7, ThrottleMillis: either[int32](broken, 5, 0)})
 		reply = fetchResponse(holding(2, batchAt(1, "b")))
 		reply.SessionID = 7
-		s.a.exchange(next, reply)
+		s.a2.exchange(next, reply) // a session belongs to its broker
 		next.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{Topic: "t", Partitions: []int32{0}}}
 		s.a.exchange(next, &kmsg.FetchResponse{SessionID: 7})
 	})
@@ -99,12 +100,16 @@ func TestNewLeaderMustKeepAcknowledgedRecords(t *testing.T) {
 		s.a.write(-1, 1, "b")
 		s.b.read(0, holding(1, batchAt(0, "a")))
 		s.b.exchange(listOffsetsRequest("t", 0, latest), offsetIs(either[int64](broken, 2, 1)))
+		if !broken {
+			s.b.read(1, holding(2, batchAt(1, "b")))
+		}
 	})
 }
 
 func TestFollowerMayLagOnlyDuringADeletion(t *testing.T) {
 	bothWays(t, 3, func(s *script, broken bool) {
 		s.a.write(-1, 0, "ab")
+		s.a.read(0, holding(2, batchAt(0, "ab")))
 		reply := s.a.send(deleteRecordsRequest("t", 1))
 		acknowledge := func() {
 			reply(&kmsg.DeleteRecordsResponse{Topics: []kmsg.DeleteRecordsResponseTopic{
@@ -136,19 +141,20 @@ func TestLeadersAcknowledgementWaitsForTheHighWatermark(t *testing.T) {
 }
 
 func TestOnlyANewLeaderMayLoseWhatTheLeaderAcknowledged(t *testing.T) {
-	o := bothWays(t, 3, func(s *script, broken bool) {
+	o := failsIfBroken(t, 3, func(s *script, broken bool) {
 		s.a.write(1, 0, "a")
 		next := either(broken, s.b, s.a)
 		next.write(1, 0, "b")
 		next.read(0, holding(1, batchAt(0, "b")))
-	}, "holes")
-	require.True(t, o.omits("acks=1 2 were not seen"), o)
+	})
+	o.requireUndecided(t, "records: 2 acknowledged, 1 read back, 0 removed")
 }
 
 func TestNewLeadersAcknowledgementCountsAgain(t *testing.T) {
 	bothWays(t, 3, func(s *script, broken bool) {
 		s.a.write(-1, 0, "a")
 		s.b.write(-1, 1, "b")
+		s.b.read(0, holding(2, batchAt(0, "a"), batchAt(1, "b")))
 		s.b.write(1, 2, "c")
 		s.b.exchange(listOffsetsRequest("t", 0, latest), offsetIs(3))
 		s.b.read(2, either(broken, holding(3, batchAt(2, "c")), holding(2)))
@@ -175,7 +181,7 @@ func TestWritesWithoutAcknowledgementMayBeLostButNotInvented(t *testing.T) {
 		}
 		s.a.read(0, holding(2, batchAt(0, "a"), batchAt(1, either(broken, "b", "x"))))
 	}, "holes")
-	require.True(t, o.omits("acks=0 4 were not found"), o)
+	require.True(t, o.omits("acks=0: 4 were not found"), o)
 }
 
 func TestEqualWritesWithoutAcknowledgementAreFound(t *testing.T) {
@@ -216,6 +222,7 @@ func TestEqualWritesWithoutAcknowledgementAreFound(t *testing.T) {
 func TestWriteWithoutAcknowledgementMayBeReadOutOfOrder(t *testing.T) {
 	bothWays(t, 1, func(s *script, broken bool) {
 		s.a.write(-1, 0, "a")
+		s.a.read(0, holding(1, batchAt(0, "a")))
 		s.a.write(0, 1, "b")
 		s.a.write(0, 2, "c")
 		s.a.read(2, holding(3, batchAt(2, either(broken, "c", "x"))))
@@ -249,28 +256,17 @@ func TestEarlierRecordsMayEqualNewOnes(t *testing.T) {
 }
 
 func TestOnlyACompactedTopicMayHaveGaps(t *testing.T) {
-	o := bothWays(t, 1, func(s *script, broken bool) {
+	o := failsIfBroken(t, 1, func(s *script, broken bool) {
 		s.a.create(setting("cleanup.policy", either(broken, "compact", "delete")))
 		s.a.write(-1, 0, "abc")
 		s.a.read(0, holding(3, batchAt(0, "a"), batchAt(2, "c")))
 		s.a.read(2, holding(3, batchAt(2, "c")))
 	})
-	require.True(t, o.omits("compaction"), o)
-}
-
-func TestOnlyOldRecordsMayExpire(t *testing.T) {
-	bothWays(t, 1, func(s *script, broken bool) {
-		s.a.create(setting("retention.ms", "604800000"), setting("retention.bytes", "-1"))
-		s.a.write(-1, 0, "a", func(b *kmsg.RecordBatch) { b.FirstTimestamp = either(broken, 1000, time.Now().UnixMilli()) })
-		s.a.write(-1, 1, "b")
-		reply := holding(2, batchAt(1, "b"))
-		reply.LogStartOffset = 1
-		s.a.read(1, reply)
-	}, "retention")
+	o.requireUndecided(t, "compaction")
 }
 
 func TestTransactionsHideNoRecord(t *testing.T) {
-	o := bothWays(t, 1, func(s *script, broken bool) {
+	o := failsIfBroken(t, 1, func(s *script, broken bool) {
 		transactional, marker := withAttributes(transactionalBit), withAttributes(transactionalBit|controlBit)
 		s.a.write(-1, 0, "a", transactional)
 		read, query, open := fetchRequest("t", 0), listOffsetsRequest("t", 0, latest), holding(1)
@@ -282,8 +278,8 @@ func TestTransactionsHideNoRecord(t *testing.T) {
 		s.a.write(-1, 2, "b")
 		s.a.read(1, holding(3, batchAt(1, "m", marker)))
 		s.a.read(0, holding(3, either(broken, batchAt(0, "a", transactional), nil), batchAt(1, "m", marker), batchAt(2, "b")))
-	}, "holes")
-	require.True(t, o.omits("transactions"), o)
+	})
+	o.requireUndecided(t, "transactions")
 }
 
 func TestTransactionsCommitCountsUnlessItAborts(t *testing.T) {
@@ -310,6 +306,7 @@ func TestDeletionsOfCommits(t *testing.T) {
 	} {
 		bothWays(t, 1, func(s *script, broken bool) {
 			s.a.commit(1)
+			s.recorder.readCommit(false, 1)
 			s.a.exchange(req, resp)
 			s.a.readCommit(false, either[int64](broken, -1, 1))
 		})
@@ -317,26 +314,32 @@ func TestDeletionsOfCommits(t *testing.T) {
 }
 
 func TestOnlyAMemberOfTheDeletedTopicMayKeepBeingRefused(t *testing.T) {
-	for join, want := range map[*kmsg.JoinGroupRequest]verdict.Verdict{
-		nil: verdict.Pass, {MemberID: "old"}: verdict.Pass, {MemberID: ""}: verdict.Undecided,
+	joined, assigned := &kmsg.JoinGroupResponse{MemberID: "m"}, &kmsg.ConsumerGroupHeartbeatResponse{}
+	for _, c := range []struct {
+		join  kmsg.Request
+		reply kmsg.Response
+		want  verdict.Verdict
+	}{
+		{&kmsg.JoinGroupRequest{Group: "other"}, joined, verdict.Pass},
+		{&kmsg.JoinGroupRequest{Group: "g", MemberID: "m"}, joined, verdict.Pass},
+		{&kmsg.JoinGroupRequest{Group: "g"}, joined, verdict.Undecided},
+		{&kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "m", MemberEpoch: 3}, assigned, verdict.Pass},
+		{&kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "m"}, assigned, verdict.Undecided},
 	} {
 		s := newScript(t, 1)
 		s.a.delete()
 		s.a.create()
 		s.a.write(-1, 0, "a")
-		if join != nil {
-			s.a.awaited = make(chan exchange, 1)
-			require.NoError(t, s.a.begin(frameOf(join)))
-		}
+		s.a2.exchange(c.join, c.reply)
 		req := commitRequest("t", 0, 1)
-		req.Generation = 1
+		req.Generation, req.MemberID = 1, "m"
 		for range repeatedFailures {
 			s.a.exchange(req, &kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{
 				{Topic: "t", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.UnknownTopicOrPartition.Code}}},
 			}})
 		}
 		s.a.read(0, holding(1, batchAt(0, "a")))
-		require.Equal(t, want, s.end().Total.Verdict)
+		require.Equal(t, c.want, s.end().Total.Verdict, "%+v", c.join)
 	}
 }
 

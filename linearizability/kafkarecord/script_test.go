@@ -14,7 +14,8 @@ import (
 type script struct {
 	*testing.T
 	*Recorder
-	a, b scriptedBroker
+	// The connections a, a2 and recorder go to one broker, and b to another.
+	a, a2, recorder, b scriptedBroker
 }
 
 // scriptedBroker is a connection whose replies the test gives.
@@ -30,9 +31,11 @@ func newScript(t *testing.T, brokers int) *script {
 	r.history, err = createHistory(r.options.Out)
 	require.NoError(t, err)
 	connect := func(broker string) scriptedBroker {
-		return scriptedBroker{t, &connection{Recorder: r, broker: broker, sessions: map[int32]fetchSession{}, lanes: map[*partition][]lane{}}}
+		r.accepted++
+		return scriptedBroker{t, &connection{Recorder: r, broker: broker, number: r.accepted, lanes: map[*partition][]lane{}}}
 	}
-	s := &script{t, r, connect("a"), connect("b")}
+	s := &script{t, r, connect("a"), connect("a"), connect("a"), connect("b")}
+	s.recorder.own = true
 	s.a.exchange(kmsg.NewPtrMetadataRequest(), &kmsg.MetadataResponse{Brokers: make([]kmsg.MetadataResponseBroker, brokers)})
 	return s
 }
@@ -107,9 +110,7 @@ func setting(name, value string) kmsg.CreateTopicsResponseTopicConfig {
 }
 
 func (b scriptedBroker) commit(offset int64) {
-	b.exchange(commitRequest("t", 0, offset), &kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{
-		{Topic: "t", Partitions: make([]kmsg.OffsetCommitResponseTopicPartition, 1)},
-	}})
+	b.exchange(commitRequest("t", 0, offset), committed())
 }
 
 func (b scriptedBroker) readCommit(stable bool, offset int64) {
@@ -121,13 +122,19 @@ func (b scriptedBroker) readCommit(stable bool, offset int64) {
 // bothWays plays a script with a correct broker and with a broken one, and returns the outcome of the former.
 func bothWays(t *testing.T, brokers int, play func(s *script, broken bool), allow ...string) outcome {
 	t.Helper()
+	o := failsIfBroken(t, brokers, play)
+	o.requirePass(t, allow...)
+	return o
+}
+
+// failsIfBroken is bothWays for a correct broker that may not pass.
+func failsIfBroken(t *testing.T, brokers int, play func(s *script, broken bool)) outcome {
+	t.Helper()
 	correct, broken := newScript(t, brokers), newScript(t, brokers)
 	play(correct, false)
 	play(broken, true)
 	broken.end().requireFail(t, "")
-	o := correct.end()
-	o.requirePass(t, allow...)
-	return o
+	return correct.end()
 }
 
 // either returns what a correct broker gives, or what a broken one does.

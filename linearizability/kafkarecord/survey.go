@@ -78,32 +78,31 @@ func (r *Recorder) survey(ctx context.Context) (answered bool) {
 	if err != nil {
 		return false
 	}
-	var names []string
+	var topics []*topic
 	var partitions []*partition
 	r.mu.Lock()
 	for name := range listed {
 		if t := r.topics[name]; t != nil && !t.internal {
-			names, partitions = append(names, name), append(partitions, t.sortedPartitions()...)
+			topics, partitions = append(topics, t), append(partitions, t.sortedPartitions()...)
 		}
 	}
 	r.mu.Unlock()
-	r.describeConfigs(ctx, names)
-	const anyTime = 0
-	ends, firsts := r.listOffsetsOf(ctx, partitions, latest), r.listOffsetsOf(ctx, partitions, anyTime)
+	r.describeSettings(ctx, topics)
+	r.describeBroker(ctx)
+	ends := r.listOffsetsOf(ctx, partitions, latest)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range partitions {
 		p.earlier = max(ends[p].Offset, 0)
-		p.topic.noteTimestamp(firsts[p].Timestamp)
 	}
 	return true
 }
 
-// listTopics returns the metadata of the named topics, or with nil of all. It creates none.
-func (r *Recorder) listTopics(ctx context.Context, names []string) (map[string]kmsg.MetadataResponseTopic, error) {
+// listTopics returns the metadata of some topics, or with nil of all. It creates none.
+func (r *Recorder) listTopics(ctx context.Context, topics []*topic) (map[string]kmsg.MetadataResponseTopic, error) {
 	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	for _, t := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &t.name})
 	}
 	resp, err := req.RequestWith(ctx, r.own)
 	if err != nil {
@@ -114,28 +113,6 @@ func (r *Recorder) listTopics(ctx context.Context, names []string) (map[string]k
 		listed[orEmpty(t.Topic)] = t
 	}
 	return listed, nil
-}
-
-// describeConfigs learns the settings of some topics, if the broker tells them.
-func (r *Recorder) describeConfigs(ctx context.Context, names []string) {
-	if len(names) == 0 {
-		return
-	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range names {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: configNames})
-	}
-	resp, err := req.RequestWith(ctx, r.own)
-	if err != nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, resource := range resp.Resources {
-		for i := 0; i < len(resource.Configs) && r.topics[resource.ResourceName] != nil; i++ {
-			r.topics[resource.ResourceName].set(resource.Configs[i].Name, resource.Configs[i].Value)
-		}
-	}
 }
 
 // listOffsetsOf asks the leaders of some partitions for a timestamp, and returns the successful replies.

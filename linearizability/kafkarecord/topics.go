@@ -1,6 +1,8 @@
 package kafkarecord
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -15,6 +17,10 @@ func (c *connection) metadata(*kmsg.MetadataRequest) (func(*kmsg.MetadataRespons
 		c.lock()
 		defer c.mu.Unlock()
 		c.replicated = c.replicated || len(resp.Brokers) > 1
+		c.brokers, c.lostBroker = max(c.brokers, len(resp.Brokers)), c.lostBroker || len(resp.Brokers) < c.brokers
+		if len(resp.Brokers) > 0 {
+			c.someBroker = resp.Brokers[0].NodeID
+		}
 		for _, listed := range resp.Topics {
 			if listed.Topic == nil || *listed.Topic == "" || len(listed.Partitions) == 0 {
 				continue
@@ -37,14 +43,14 @@ func (c *connection) createTopics(req *kmsg.CreateTopicsRequest) (func(*kmsg.Cre
 	if req.ValidateOnly {
 		return nil, nil
 	}
-	creations := newRequest[[]kmsg.CreateTopicsRequestTopicConfig](c, kmsg.CreateTopics, c.lock())
+	creations := newRequest[settings](c, kmsg.CreateTopics, c.lock())
 	defer c.mu.Unlock()
 	for _, t := range req.Topics {
-		if o := creations.add(address{topic: t.Topic}, nil, t.Configs); o != nil {
-			for _, config := range t.Configs { // the topic may serve requests before the reply
-				o.partition.topic.setRemovals(config.Name, config.Value)
-			}
+		s := defaultSettings
+		for _, config := range t.Configs {
+			s.set(config.Name, config.Value)
 		}
+		creations.add(address{topic: t.Topic}, nil, s)
 	}
 	return func(resp *kmsg.CreateTopicsResponse) error {
 		now := c.lock()
@@ -54,25 +60,32 @@ func (c *connection) createTopics(req *kmsg.CreateTopicsRequest) (func(*kmsg.Cre
 				c.completeCreation(o, &resp.Topics[i], now)
 			}
 		}
-		creations.fail(now, 0)
+		for o := range creations.rest {
+			c.alter(o.partition.topic, o.detail, o.call, now)
+			o.complete(now, unknown, nil)
+		}
 		return nil
 	}, nil
 }
 
-func (c *connection) completeCreation(o *part[[]kmsg.CreateTopicsRequestTopicConfig], reply *kmsg.CreateTopicsResponseTopic, now int64) {
+func (c *connection) completeCreation(o *part[settings], reply *kmsg.CreateTopicsResponseTopic, now int64) {
+	t, s := o.partition.topic, o.detail
 	if reply.ErrorCode != 0 {
+		if !isRefusal(reply.ErrorCode) {
+			c.alter(t, s, o.call, now)
+		}
 		o.refuse(now, reply.ErrorCode)
 		return
 	}
-	t := o.partition.topic
 	c.learnID(t, reply.TopicID)
 	c.beginLife(t, now)
-	t.exists, t.appendTime = o.call > t.deletedAt, false
-	for _, config := range o.detail {
-		t.set(config.Name, config.Value)
-	}
+	t.exists = o.call > t.deletedAt
 	for _, config := range reply.Configs {
-		t.set(config.Name, config.Value)
+		s.set(config.Name, config.Value)
+	}
+	c.beginSettings(t, s, o.call)
+	if len(reply.Configs) > 0 {
+		t.describedAt = o.call
 	}
 	o.complete(now, answered, nil)
 }
@@ -81,27 +94,34 @@ func (c *connection) completeCreation(o *part[[]kmsg.CreateTopicsRequestTopicCon
 type deletion struct {
 	id      topicID
 	existed bool
+	// answered holds partition.answered.
+	answered map[*partition]int64
+}
+
+// deletedBy returns the known topics that a request may delete.
+func (c *cluster) deletedBy(req *kmsg.DeleteTopicsRequest) (all []*topic) {
+	for _, name := range req.TopicNames {
+		all = append(all, c.topicOf(name, topicID{}))
+	}
+	for _, t := range req.Topics {
+		if t.Topic != nil || !c.isRetired(t.TopicID) { // the request cannot delete a later topic of that name
+			all = append(all, c.topicOf(orEmpty(t.Topic), t.TopicID))
+		}
+	}
+	return slices.DeleteFunc(all, func(t *topic) bool { return t == nil })
 }
 
 func (c *connection) deleteTopics(req *kmsg.DeleteTopicsRequest) (func(*kmsg.DeleteTopicsResponse) error, error) {
 	deletions := newRequest[deletion](c, kmsg.DeleteTopics, c.lock())
 	defer c.mu.Unlock()
-	add := func(t *topic) {
-		if t == nil {
-			c.omit(unknownPartitions)
-		} else if deletions.add(address{topic: t.name}, nil, deletion{t.id, t.exists}) != nil {
-			t.deletions, t.deletedAt, t.exists = t.deletions+1, deletions.call, false
+	deletions.held = c.held
+	for _, t := range c.deletedBy(req) {
+		if o := deletions.add(address{topic: t.name}, nil, deletion{t.id, t.exists, map[*partition]int64{}}); o != nil {
+			t.deletions, t.deletedAt, t.exists, c.deletedTopic = t.deletions+1, deletions.call, false, true
 			for _, p := range t.sortedPartitions() {
+				o.detail.answered[p] = p.answered
 				c.writeWithheld(p)
 			}
-		}
-	}
-	for _, name := range req.TopicNames {
-		add(c.topicOf(name, topicID{}))
-	}
-	for _, t := range req.Topics {
-		if t.Topic != nil || !c.isRetired(t.TopicID) { // the request cannot delete a later topic of that name
-			add(c.topicOf(orEmpty(t.Topic), t.TopicID))
 		}
 	}
 	return func(resp *kmsg.DeleteTopicsResponse) error {
@@ -123,11 +143,13 @@ func (c *connection) deleteTopics(req *kmsg.DeleteTopicsRequest) (func(*kmsg.Del
 func (c *connection) completeDeletion(o *part[deletion], reply *kmsg.DeleteTopicsResponseTopic, now int64) {
 	switch t := o.partition.topic; reply.ErrorCode {
 	case 0:
-		t.deletedAt, t.exists = now, false
+		t.deletedAt, t.goneAt, t.exists = now, now, false
 		for _, p := range t.partitions {
-			p.unacknowledged.previous = p.unacknowledged.next
+			p.unacknowledged.previous, p.sentToDeleted = p.unacknowledged.next, o.detail.answered[p]
 		}
 		c.beginLife(t, now)
+		// A request may create the topic again, with the broker's defaults. Until then, a broker may serve the old one.
+		t.bornAt, t.describedAt, t.alteredAt = now, 0, 0
 		for _, id := range []topicID{o.detail.id, reply.TopicID} {
 			if id != (topicID{}) {
 				t.retired[id] = true

@@ -41,6 +41,7 @@ func (r record) content() content { return content{r.digest, r.timestamp} }
 
 func (r *Recorder) awaitRead(o *part[write]) {
 	p := o.partition
+	r.noteStored(o)
 	u := &p.unacknowledged
 	if len(u.writes) == 0 {
 		*u = unacknowledged{contents: map[content]*awaited{}, next: max(p.end, p.earlier)}
@@ -54,6 +55,7 @@ func (r *Recorder) awaitRead(o *part[write]) {
 	}
 	for u.records > maxUnacknowledged && len(u.writes) > 1 {
 		r.omit(unacknowledgedWrites)
+		r.allow(p.topic, holes)
 		u.remove(0).leaveOpen()
 	}
 	r.wakeWatcher()
@@ -64,6 +66,7 @@ func (r *Recorder) abandonUnacknowledged(p *partition) {
 	u := &p.unacknowledged
 	for _, o := range u.writes {
 		r.omit(unacknowledgedWrites)
+		r.allow(p.topic, holes)
 		if u.restamped || slices.ContainsFunc(o.detail.records, func(sent record) bool { return u.contents[sent.content()].unexplained }) {
 			o.leaveOpen()
 		}
@@ -117,8 +120,9 @@ func (u *unacknowledged) find(read *operation, offset int64, reply *fetchReply, 
 		o := u.remove(i)
 		read.from.rebatches = read.from.rebatches || len(o.detail.records) != int(first.batchSize)
 		if first.appendTime != o.detail.records[0].appendTime {
-			o.ask = describeWrite(&o.detail.batches, first.appendTime)
+			describeWrite(o, first.appendTime)
 		}
+		o.wire = o.wire.flag("unreplicated")
 		o.complete(now, answered, fields(nil).number("position", first.offset))
 		records = records[len(o.detail.records):]
 	}

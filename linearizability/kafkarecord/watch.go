@@ -27,6 +27,7 @@ func (r *Recorder) watch(mayAsk bool) (stop func()) {
 		for mayAsk && pause(ctx, watchPause) == nil {
 			limited, cancel := context.WithTimeout(ctx, r.options.Patience)
 			r.lookForWrites(limited)
+			r.describeSettings(limited, r.takeUndescribed())
 			cancel()
 			select {
 			case <-r.written:
@@ -57,6 +58,21 @@ func (r *Recorder) wakeWatcher() {
 	case r.written <- struct{}{}:
 	default:
 	}
+}
+
+// takeUndescribed returns the topics whose settings have changed since the last look, or may have been old at it.
+func (r *Recorder) takeUndescribed() (topics []*topic) {
+	now := r.lock()
+	defer r.mu.Unlock()
+	for t, changed := range r.undescribed {
+		if now >= changed+settingsDelay {
+			delete(r.undescribed, t)
+		} else if t.askedAt > changed {
+			continue
+		}
+		topics, t.askedAt = append(topics, t), now
+	}
+	return topics
 }
 
 // lookForWrites sends the requests that can complete the writes with acks=1 and acks=0, since no client may.

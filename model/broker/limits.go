@@ -17,6 +17,8 @@ type Limits struct {
 	// Aged maps an append's call time to the last instant at which its messages are within the age
 	// limit.
 	Aged func(called int64) int64
+	// Stated says that the history states limits of its own, which may have removed a message; see operation.Op.Expires.
+	Stated bool
 	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
 	// nothing; see ackwait.go in package stream.
 	AckDeadline func(delivered int64) int64
@@ -29,7 +31,7 @@ type Limits struct {
 func (l *Limits) BySize() bool { return l.Messages > 0 || l.Bytes > 0 || l.PerSubject > 0 }
 
 // IsSet reports whether any limit can remove messages.
-func (l *Limits) IsSet() bool { return l.BySize() || l.Aged != nil }
+func (l *Limits) IsSet() bool { return l.BySize() || l.Aged != nil || l.Stated }
 
 // RemovesByItself reports whether the broker may remove messages without a request.
 func (r *Rules) RemovesByItself() bool { return r.Retention || r.Limits.IsSet() }

@@ -55,6 +55,7 @@ type Rules struct {
 	NextOffsetCommits bool // a bookmark is the next offset to read, not the last one read
 	LeaderOffsets     bool // StaleReads does not cover list-offsets
 	WholeBatches      bool // a poll by offset may begin with earlier records of the same batch
+	OrderedAppends    bool // pipelined appends are stored in the order of their connection and their sequence numbers
 	ProducerTime      bool // timestamps may fall
 	AwaitsReplication bool // a poll at an offset that is being replicated is empty
 	AwaitsOffsets     bool // a poll that names an offset beyond the end is empty

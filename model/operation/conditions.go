@@ -1,12 +1,14 @@
 package operation
 
+import "strings"
+
 // Conditions tells the checker when faults began and ended around one operation. A history records
 // three types of event for this:
 //   - a fault begins;
 //   - "settled": all faults are healed;
 //   - "fence": earlier requests can no longer take effect.
 //
-// Each field is the logical time of such an event, or Never if there is none. Logical time
+// Each time is the logical time of such an event, or Never if there is none. Logical time
 // numbers the calls and returns in order. An event at time t follows the call or return at t.
 type Conditions struct {
 	// Settled is the settled event whose period contains the whole operation.
@@ -20,13 +22,18 @@ type Conditions struct {
 	// Fault is the first fault after the latest settled event before a nak, a consumer's
 	// poll or an append with a DedupID. It may precede that request.
 	Fault int64
+	// Allow holds the allowances that the history declares for the operation's topic, sorted and separated by spaces.
+	Allow string
 }
+
+// Allowances returns the names in c.Allow.
+func (c Conditions) Allowances() []string { return strings.Fields(c.Allow) }
 
 // Under returns when the nearest faults began and were healed, relative to the operation. The
 // checker needs these times, because a broker may be allowed to lag until all faults are healed.
 func (o *Op) Under() Conditions {
 	if o.Conditions == nil {
-		return Conditions{Never, Never, Never, Never}
+		return Conditions{Settled: Never, Fence: Never, NextSettled: Never, Fault: Never}
 	}
 	return *o.Conditions
 }

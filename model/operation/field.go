@@ -51,6 +51,7 @@ const (
 	FieldDedupID
 	FieldGradual
 	FieldNoReply
+	FieldOnWire
 )
 
 // RequestFields is the set of the request fields that precede those of a reply.
@@ -58,7 +59,7 @@ const RequestFields = FieldCode - 1
 
 // OfRequest reports whether s contains a field of a request.
 func (s Fields) OfRequest() bool {
-	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply)
+	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply | FieldOnWire)
 }
 
 // FieldNames holds the name of each field, in the order of the constants. These are the columns of
@@ -67,7 +68,7 @@ var FieldNames = []string{
 	"payloads", "key", "at", "at_time", "strategy", "reset", "max", "auto_commit", "which", "subject", "keep",
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
 	"code", "position", "records", "count", "found", "timestamp", "start", "end", "accepted", "again", "agreed", "note",
-	"error_reply", "rollup", "dedup_id", "gradual", "no_reply",
+	"error_reply", "rollup", "dedup_id", "gradual", "no_reply", "on_wire",
 }
 
 // Has reports whether s contains at least one of the given fields.

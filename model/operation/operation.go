@@ -9,6 +9,7 @@
 //	gauge.go        the further numbers of a count
 //	rollup.go       an append that also purges
 //	conditions.go   the faults around an operation
+//	wire.go         what a recorder between client and broker knows of it
 //	partitions.go   groups a history by partition
 //	field.go        the names of request and reply fields
 //	kinds.go        the table of requests
@@ -73,7 +74,7 @@ type Op struct {
 	Again     bool
 	Outcome   Outcome
 	Partition op.Partition
-	// Conditions is nil unless a settled, fence or fault event concerns the operation.
+	// Conditions is nil unless an event of the test concerns the operation.
 	Conditions *Conditions
 }
 
@@ -113,6 +114,8 @@ type Ask struct {
 	// DedupID, if not empty, is the identity by which the broker recognizes the retries of an append, whatever
 	// their payloads. Such an append has one message.
 	DedupID string
+	// Wire is nil unless a recorder has seen the request on its way to the broker.
+	Wire *Wire
 }
 
 // Answer is the reply to an operation. Fields that the history omits are nil.

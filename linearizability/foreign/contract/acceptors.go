@@ -90,7 +90,7 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 			for _, i := range v.Support {
 				cited = append(cited, parts[n][i])
 			}
-			if cited != nil && linearize.Refutes(ctx, problem.New(v.Excerpt.Weaken(rules, cited))) {
+			if cited != nil && linearize.Refutes(ctx, problem.New(v.Excerpt.Weaken(rules.With(true, allowancesOf(&cited[0])...), cited))) {
 				return false
 			}
 		}
@@ -106,6 +106,6 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 		}
 		ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
 		defer cancel()
-		return !linearize.Accepts(ctx, p, c.allowances()...)
+		return !linearize.Accepts(ctx, p, c.allowancesFor(part)...)
 	})
 }

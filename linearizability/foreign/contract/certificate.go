@@ -52,10 +52,10 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 // because another order may be valid.
 func (c *Contract) VerifyCertificate(ctx context.Context, h *History, from io.Reader) (verdict.Result, int, error) {
 	r, count, err := c.verifyAsRead(ctx, h, from)
-	if r.Verdict != verdict.Pass || !c.doubtsPass(h) {
+	if r.Verdict != verdict.Pass || !c.doubtsPass(h) && !h.Availability.Recorded && h.Availability.Omissions == nil {
 		return r, count, err
 	}
-	// An order proves a pass under one reading only.
+	// An order proves a pass under one reading only, and says nothing about what a recording lacks.
 	report, err := c.Judge(ctx, h, Options{})
 	if err == nil && report.Total.Verdict != verdict.Pass {
 		r = verdict.Result{Property: check.Property, Reason: report.Total.Reason}
@@ -108,7 +108,7 @@ func (c *Contract) replay(ctx context.Context, h *History, from io.Reader) (verd
 		} else if weak, excerpt := h.Excerpt.Weaken(rules, part); weak.IsReference() {
 			err = model.Verify(c.Semantics(), excerpt, orders[n])
 		} else {
-			err = linearize.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowances())
+			err = linearize.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowancesFor(part))
 		}
 		if err != nil {
 			r.Reason = fmt.Sprintf("the certificate proves nothing: partition %d: %v", n, err)

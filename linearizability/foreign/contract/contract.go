@@ -58,7 +58,7 @@ const DefaultDeliveryLimit = 20
 // DefaultDeletionDelay is the longest delay that a pass assumes, of the deletion of a Kafka topic or of an Iggy purge. It is
 // the default of request.timeout.ms, after which Kafka's clients give up on a broker. No broker promises it, so a longer
 // delay leaves the history undecided.
-const DefaultDeletionDelay = "30s"
+const DefaultDeletionDelay = history.DefaultDeletionDelay
 
 // Option names one guarantee of a contract that a user can waive with --allow, to check a broker
 // that does not give that guarantee.
@@ -131,7 +131,7 @@ var Contracts = named([]Contract{
 		Options: []Option{shortPolls, holes, staleReads, undoneCuts, awaitsOffsets, retention},
 		base: broker.Rules{
 			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, AwaitsReplication: true, LeaderOffsets: true,
-			WholeBatches: true,
+			WholeBatches: true, OrderedAppends: true,
 		},
 		deletion: lifecycle.Behaviour{Lags: true, AutoCreates: true},
 		limited:  true,

@@ -30,6 +30,8 @@
 //   - A coordinator only logs a failure to delete those offsets (GroupCoordinatorService.onPartitionsDeleted).
 //   - A broker sends a forwarded DeleteTopics again after a change of controller (NodeToControllerChannelManager).
 //   - OffsetCommit accepts any offset, and OffsetDelete an absent one (OffsetMetadataManager).
+//   - The requests of a connection take effect in order (the protocol guide), and so do the sequence
+//     numbers of a producer (ProducerAppendInfo.checkSequence).
 //   - Timestamps may decrease. A query by time finds the first match in offset order
 //     (FileRecords.searchForTimestamp).
 //   - A message may go once the later appends, counted from their calls, reach the size limit

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -57,6 +58,8 @@ type Findings struct {
 	// returned, below and above the highest offset that one did return.
 	Lost   int `json:"lost_writes,omitempty"`
 	Unseen int `json:"unseen_writes,omitempty"`
+	// Account says what became of the acknowledged writes of a recording. It is nil for other histories, and for a failure.
+	Account *Account `json:"account,omitempty"`
 }
 
 // Check reads an uncompressed UTF-8 history in any format of docs/history.md and checks it
@@ -124,15 +127,28 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	rep, recorded := &Report{History: h}, surveyOf(ops)
 	topology := newTopology(h, ops)
 	var unserved []NotJudged
-	for _, part := range operation.ByPartition(ops) {
+	if h.Availability.Recorded {
+		rep.Account = &Account{}
+	}
+	parts := operation.ByPartition(ops)
+	for _, part := range parts {
 		p := topology.prepare(rules, part)
 		recorded.unchecked += p.Unchecked
-		r, order := check.Partition(ctx, p, c.allowances(), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
+		r, order := check.Partition(ctx, p, c.allowancesFor(part), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
 		h.citeForeignAppends(&r, part, ops)
 		h.addLifecycle(&r)
 		c.noteSurvivingCommits(&r, h.lives[r.Partition])
 		if note := topology.addOutage(&r, p, part); len(unserved) < maxUnserved {
 			unserved = append(unserved, note...)
+		}
+		topology.addOmissions(&r)
+		if rep.Account != nil {
+			account, missing := topology.account(part, p.Retention)
+			rep.Account.Records.add(account.Records)
+			rep.Account.Commits.add(account.Commits)
+			if missing != "" && r.Verdict == verdict.Pass {
+				leaveUndecided(&r, check.Property, missing)
+			}
 		}
 		rep.Partitions = append(rep.Partitions, r)
 		rep.add(p, order)
@@ -146,10 +162,19 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	for i := range rep.Partitions {
 		h.label(&rep.Partitions[i])
 	}
-	if rep.Total = check.Total(rep.Partitions); rep.Total.Verdict == verdict.Pass {
-		rep.Evidence = check.TotalEvidence(rep.Partitions)
+	rep.Total = check.Total(rep.Partitions)
+	if doubt := topology.doubtOfTotal(rep.Account); doubt != "" && rep.Total.Verdict == verdict.Pass {
+		rep.Total = verdict.Result{Property: check.Property, Reason: doubt}
 	}
-	rep.NotJudged = append(append(rep.NotJudged, c.given()...), h.Notes...)
+	if rep.Total.Verdict == verdict.Pass {
+		rep.Evidence = check.TotalEvidence(rep.Partitions)
+	} else if rep.Total.Verdict == verdict.Fail {
+		rep.Account = nil
+	}
+	rep.NotJudged = slices.Concat(rep.NotJudged, c.given(), c.givenByTopic(h, parts), h.listOmissions(), h.Notes)
+	if rep.NotJudged == nil {
+		rep.NotJudged = []NotJudged{}
+	}
 	return rep, nil
 }
 

@@ -161,9 +161,13 @@ func (c *Contract) prepare(h *History) (broker.Rules, []operation.Op, error) {
 			return rules, nil, r.Err
 		}
 	}
-	ops := h.Operations()
+	ops, accepted := h.Operations(), map[string]bool{"": true}
 	for i := 0; i < len(ops) && err == nil; i++ {
-		if cause := c.Accepts(&ops[i]); cause != nil {
+		cause := c.Accepts(&ops[i])
+		if allow := ops[i].Under().Allow; cause == nil && !accepted[allow] {
+			cause, accepted[allow] = c.acceptsAllowances(&ops[i]), true
+		}
+		if cause != nil {
 			file, line := h.Locate(ops[i].Line)
 			err = &foreign.Error{File: file, Line: line, Column: ops[i].Column, Err: cause}
 		}

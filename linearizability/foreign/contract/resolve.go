@@ -35,7 +35,7 @@ func (c *Contract) resolve(ctx context.Context, h *History, passOnly bool) (*His
 	}
 	out := *h
 	out.Foreign, out.resolved = c.withPollBounds(ops), true
-	lives, err := lifecycle.Split(ctx, &lifecycle.History{
+	lives, err := splitByAllowances(ctx, lifecycle.History{
 		Behaviour: c.deletion, Availability: h.Availability, Ops: out.Foreign, Rules: rules, Excerpt: h.Excerpt, TopicOf: h.source.TopicName,
 		Deadline: deadline, Promised: c.MaxPurgeDelay != "", PassOnly: passOnly,
 	})
@@ -51,6 +51,27 @@ func (c *Contract) resolve(ctx context.Context, h *History, passOnly bool) (*His
 		return h, nil
 	}
 	return &out, nil
+}
+
+// splitByAllowances is lifecycle.Split, with each topic under its own allowances.
+func splitByAllowances(ctx context.Context, h lifecycle.History) (map[op.Partition][]*lifecycle.Life, error) {
+	if !slices.ContainsFunc(h.Ops, func(o operation.Op) bool { return o.Under().Allow != "" }) {
+		return lifecycle.Split(ctx, &h)
+	}
+	groups, all := map[string][]operation.Op{}, map[op.Partition][]*lifecycle.Life{}
+	for _, o := range h.Ops {
+		groups[o.Under().Allow] = append(groups[o.Under().Allow], o)
+	}
+	for _, allow := range slices.Sorted(maps.Keys(groups)) {
+		some := h
+		some.Ops, some.Rules = groups[allow], h.Rules.With(true, allowancesOf(&groups[allow][0])...)
+		lives, err := lifecycle.Split(ctx, &some)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, lives)
+	}
+	return all, nil
 }
 
 func (c *Contract) needsResolving(o operation.Op) bool {

@@ -2,9 +2,11 @@ package contract
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 
+	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
 	"purgelab/model/op"
@@ -28,6 +30,11 @@ type topology struct {
 	written, read map[op.Partition]bool
 	// stores is set if some partition has acknowledged an append, or returned a message.
 	stores bool
+	// topicDeletions holds, by topic, the requests that may have deleted it.
+	topicDeletions map[string][]*operation.Op
+	// decisiveOmissions holds the omissions that prevent a pass of the topic that they name.
+	decisiveOmissions map[string][]*foreign.Omission
+	payloadsRead      func() map[payloadIn]bool
 }
 
 func newTopology(h *History, ops []operation.Op) *topology {
@@ -41,6 +48,19 @@ func newTopology(h *History, ops []operation.Op) *topology {
 		}
 		return calls
 	})
+	t.payloadsRead, t.decisiveOmissions, t.topicDeletions = sync.OnceValue(h.findPayloadsRead), map[string][]*foreign.Omission{}, map[string][]*operation.Op{}
+	for i := range h.Availability.Omissions {
+		if o := &h.Availability.Omissions[i]; o.Undecided && o.Topic != "" {
+			t.decisiveOmissions[o.Topic] = append(t.decisiveOmissions[o.Topic], o)
+		}
+	}
+	for _, p := range slices.Sorted(maps.Keys(h.lives)) {
+		for _, o := range h.lives[p].Requests {
+			if o.DeletesTopic() && mayHaveEffect(o) {
+				t.topicDeletions[h.topicName(p)] = append(t.topicDeletions[h.topicName(p)], o)
+			}
+		}
+	}
 	partitions, recreations := map[op.Partition]bool{}, 0
 	for i := range ops {
 		o := &ops[i]
@@ -72,6 +92,7 @@ func sortedByCall(ops []*operation.Op) []*operation.Op {
 
 // prepare returns the operations of a partition as a problem for the checkers.
 func (t *topology) prepare(rules broker.Rules, part []operation.Op) *problem.Partition {
+	rules = rules.With(true, allowancesOf(&part[0])...)
 	rules.RemovedBefore = t.created[t.topicName(part[0].Partition)]
 	if life := t.lives[part[0].Partition]; life != nil {
 		rules.Placed = true
@@ -81,8 +102,13 @@ func (t *topology) prepare(rules broker.Rules, part []operation.Op) *problem.Par
 			rules.RemovedBefore = operation.Never
 		}
 	}
-	expectsReply := func(o operation.Op) bool { return o.F == operation.Append && !o.Ask.NoReply }
-	if t.stores && !slices.ContainsFunc(part, expectsReply) {
+	mayBeStored := func(o operation.Op) bool {
+		_, refused := t.Availability.ErrorReplies[o.Line]
+		return o.F == operation.Append && !o.Ask.NoReply && !(refused && o.Outcome == operation.NoEffect)
+	}
+	if t.Availability.Recorded { // account.go has its rule on evidence
+		rules.MayLackAppends, rules.MayLackReads = true, true
+	} else if t.stores && !slices.ContainsFunc(part, mayBeStored) {
 		rules.MayLackAppends = true
 	}
 	return problem.New(t.Excerpt.Weaken(rules, part))

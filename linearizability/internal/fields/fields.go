@@ -65,6 +65,7 @@ type Decoder struct {
 	timestamps Pool[op.Timestamp]
 	sequences  Pool[op.Sequence]
 	truths     Pool[bool]
+	wires      Pool[operation.Wire]
 }
 
 // Decode parses x as the value of the given field, and stores the result in v.
@@ -112,6 +113,8 @@ func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operati
 		return Truth(x, &a.Gradual)
 	case operation.FieldNoReply:
 		return Truth(x, &a.NoReply)
+	case operation.FieldOnWire:
+		return d.wire(x, d.wires.Fill(&a.Wire))
 	case operation.FieldRollup:
 		return named(x, operation.ParseRollup, &a.Rollup)
 	case operation.FieldWhich:

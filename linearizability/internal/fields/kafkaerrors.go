@@ -81,6 +81,16 @@ var rejections = []KafkaError{
 	"GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "NOT_ENOUGH_REPLICAS", "POLICY_VIOLATION", "TOPIC_DELETION_DISABLED",
 }
 
+// validations are the errors that a broker gives to one attempt of a request before it writes (UnifiedLog.append,
+// OffsetMetadataManager.commitOffset). So are those for which the client is responsible.
+var validations = map[string][]KafkaError{
+	operation.Append: {
+		"OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", "INVALID_TXN_STATE", "INVALID_REQUIRED_ACKS", "INVALID_TOPIC_EXCEPTION",
+		"UNSUPPORTED_COMPRESSION_TYPE", "UNSUPPORTED_FOR_MESSAGE_FORMAT",
+	},
+	operation.StoreBookmark: {"GROUP_ID_NOT_FOUND", "INVALID_GROUP_ID"},
+}
+
 // Cause returns who is responsible if a broker keeps giving the error to the request f.
 func (e KafkaError) Cause(f string) Cause {
 	for _, row := range causes {
@@ -105,6 +115,8 @@ func (e KafkaError) hasNoEffect(f string, thrown bool) bool {
 		return false
 	case missing && f == operation.StoreBookmark: // the broker looks the topic up first
 		return !thrown
+	case !thrown && validations[f] != nil && (slices.Contains(validations[f], e) || e.Cause(f) == Client):
+		return true
 	}
 	return e.PromisesNoEffect()
 }

@@ -74,6 +74,8 @@ func NewHistory(rules broker.Rules, ops []operation.Op) *History {
 		return o.F == operation.RecreateTopic && request.Granted(&o) || rules.Placed && o.DeletesTopic() && o.Outcome != operation.NoEffect
 	}))
 	p.indexMessages()
+	p.Limits.Stated = p.Limits.Stated || p.hasStatedLimits()
+	p.checkPipelining()
 	p.checkStoredOnce()
 	p.checkConsumers()
 	p.checkSupported()
@@ -97,6 +99,7 @@ func (p *History) AddSteps(m Model) {
 			p.Unchecked++
 		}
 	}
+	p.orderConnections()
 	p.addExpiries()
 	p.addFences()
 }

@@ -33,7 +33,7 @@ func VolumeOf(m *Message) Volume { return Volume{1, m.Size} }
 // may expire as early as the message before it. A message whose append is not in the history may
 // expire at any time.
 func (p *History) expiries() (list offsets.HighWater) {
-	if p.Limits.Aged == nil && (p.Kind != broker.Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) {
+	if p.Limits.Aged == nil && !p.Limits.Stated && (p.Kind != broker.Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) {
 		return nil
 	}
 	due, later := p.displacements(), int64(search.Forever)
@@ -47,6 +47,9 @@ func (p *History) expiries() (list offsets.HighWater) {
 			later = min(later, due[n])
 			due[n] = later
 		}
+	}
+	if p.Limits.Stated {
+		p.applyStatedLimits(due)
 	}
 	list = offsets.HighWater{{Time: 0, End: offsets.Infinite}}
 	for n, m := range p.ByPosition {

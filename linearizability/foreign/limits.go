@@ -1,0 +1,207 @@
+package foreign
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// This file derives from the limits of a topic when each of its messages may be removed. The rules are those of Kafka
+// (UnifiedLog.deleteOldSegments), as if each message had a segment of its own.
+
+// unlimited is a limit that a topic does not have.
+const unlimited = -1
+
+// limitsEvent holds the limits of a topic until its next such event.
+type limitsEvent struct {
+	from             stamp
+	ageMillis, bytes int64
+	line, column     int
+}
+
+func (r *Reader) limitsEvent(event *form.Value, topic string) (err error) {
+	e := limitsEvent{ageMillis: unlimited, bytes: unlimited, line: r.line(event.Line), column: event.Column}
+	if e.from, err = r.clock.parse(fields.Where(event, "time")); err != nil {
+		return fields.About("time", err)
+	}
+	err = members{
+		"age_ms": func(x *form.Value) error { return fields.NotNegative(x, &e.ageMillis) },
+		"bytes":  func(x *form.Value) error { return fields.NotNegative(x, &e.bytes) },
+	}.read(event, history.LimitsEvent)
+	r.topicEvents.limits[topic] = append(r.topicEvents.limits[topic], e)
+	return err
+}
+
+// limitsPeriod is a limitsEvent that is in force from one instant through another.
+type limitsPeriod struct {
+	ageMillis, bytes, from, through int64
+}
+
+// applyWire converts the times in Ask.Wire to instants, and fills in the fields that follow from the limits.
+func (r *Reader) applyWire(ops []operation.Op) error {
+	appends, last := map[op.Partition][]*operation.Op{}, int64(0)
+	onlyLimited := &operation.Wire{Limited: true}
+	for i := range ops {
+		o := &ops[i]
+		if last = max(last, o.Call); o.Return != operation.Never {
+			last = max(last, o.Return)
+		}
+		w, limited := o.Ask.Wire, len(r.limitsOf(o.Partition)) > 0
+		if w == nil && limited && o.F == operation.Append {
+			w = new(operation.Wire)
+			o.Ask.Wire = w
+		} else if w == nil {
+			if limited {
+				o.Ask.Wire = onlyLimited
+			}
+			continue
+		}
+		if n := len(w.AgesMillis); n > 1 && n != len(o.Ask.Payloads) {
+			return r.errorAt(o.Line, o.Column, "on_wire: age_ms has %d ages for %d payloads", n, len(o.Ask.Payloads))
+		}
+		for _, t := range []*int64{&w.Held, &w.Acknowledged} {
+			if *t != 0 {
+				*t = max(r.source.instantAt(stamp{whole: *t}), 1)
+			}
+		}
+		w.Limited = limited
+		if w.Limited && o.F == operation.Append && o.Outcome != operation.NoEffect {
+			appends[o.Partition] = append(appends[o.Partition], o)
+		}
+	}
+	tick, err := r.tickOfLimits()
+	if err != nil {
+		return err
+	}
+	for p, log := range appends {
+		periods := r.periods(r.limitsOf(p), last)
+		r.expireByAge(log, periods, tick)
+		expireBySize(log, periods)
+	}
+	return nil
+}
+
+// limitsOf returns the events of a partition's topic, or nil if none sets a limit.
+func (r *Reader) limitsOf(p op.Partition) []limitsEvent {
+	if len(r.topicEvents.limits) == 0 {
+		return nil
+	}
+	events := r.topicEvents.limits[r.source.TopicName(p)]
+	if events == nil {
+		events = r.topicEvents.limits[""]
+	}
+	if !slices.ContainsFunc(events, func(e limitsEvent) bool { return e.ageMillis != unlimited || e.bytes != unlimited }) {
+		return nil
+	}
+	return events
+}
+
+// tickOfLimits returns the unit of the history's times. It may be 0 if no limit needs it.
+func (r *Reader) tickOfLimits() (time.Duration, error) {
+	if r.clock.kind == zonedTime || r.clock.kind == localTime {
+		return time.Second, nil
+	}
+	if r.declared != nil && r.declared.TimeUnit != "" {
+		return time.ParseDuration("1" + r.declared.TimeUnit)
+	}
+	first := limitsEvent{line: math.MaxInt}
+	for _, events := range r.topicEvents.limits {
+		for _, e := range events {
+			if e.ageMillis != unlimited && e.line < first.line {
+				first = e
+			}
+		}
+	}
+	if first.line == math.MaxInt {
+		return 0, nil
+	}
+	return 0, r.errorAt(first.line, first.column, "age_ms: needs a contract event with the field time_unit")
+}
+
+// periods returns those of a topic's events. The last one ends with the history, and an event replaces earlier ones of its time.
+func (r *Reader) periods(events []limitsEvent, last int64) []limitsPeriod {
+	slices.SortStableFunc(events, func(a, b limitsEvent) int { return a.from.compare(b.from) })
+	var periods []limitsPeriod
+	for n, e := range slices.Backward(events) {
+		if n+1 < len(events) && events[n+1].from.compare(e.from) == 0 {
+			continue
+		}
+		from := r.source.instantBefore(e.from) + 1
+		periods = append(periods, limitsPeriod{e.ageMillis, e.bytes, from, last})
+		last = min(last, from) // a reply at that instant may show what the earlier limits removed before it
+	}
+	return periods
+}
+
+func (r *Reader) expireByAge(appends []*operation.Op, periods []limitsPeriod, tick time.Duration) {
+	const longest = int64(math.MaxInt64 / time.Millisecond)
+	for _, o := range appends {
+		ages := o.Ask.Wire.AgesMillis
+		if ages == nil {
+			ages = []int64{0}
+		}
+		for _, p := range periods {
+			for k := 0; k < len(ages) && p.ageMillis != unlimited; k++ {
+				left := min(p.ageMillis, longest) - min(max(ages[k], -longest), longest)
+				old := r.source.stampOf(o.Call).plus(inTicks(time.Duration(min(max(left, 0), longest))*time.Millisecond, tick))
+				p.expire(o, k, min(r.source.instantBefore(old), operation.Never-1)+1)
+			}
+		}
+	}
+}
+
+// expireBySize lets an append go once those that may be stored after it reach the limit. Each counts from its call,
+// because a leader also counts what is not replicated.
+func expireBySize(appends []*operation.Op, periods []limitsPeriod) {
+	if !slices.ContainsFunc(periods, func(p limitsPeriod) bool { return p.bytes != unlimited }) {
+		return
+	}
+	slices.SortStableFunc(appends, func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) })
+	through, total := make([]int64, len(appends)), int64(0)
+	for n, o := range appends {
+		total += o.Ask.Wire.Bytes
+		through[n] = total
+	}
+	var open []*operation.Op // the earlier appends that have yet to return
+	var unanswered int64     // the bytes of those that never do
+	for n, o := range appends {
+		open = slices.DeleteFunc(open, func(earlier *operation.Op) bool { return earlier.Return < o.Call })
+		overtaken := unanswered
+		for _, earlier := range open {
+			if a, b := earlier.Answer.Position, o.Answer.Position; a == nil || b == nil || a.Offset > b.Offset {
+				overtaken += earlier.Ask.Wire.Bytes
+			}
+		}
+		for _, p := range periods {
+			filled := n + sort.Search(len(appends)-n, func(k int) bool { return through[n+k]-through[n]+overtaken >= p.bytes })
+			for k := 0; k < max(len(o.Ask.Wire.AgesMillis), 1) && p.bytes != unlimited && filled < len(appends); k++ {
+				p.expire(o, k, appends[filled].Call)
+			}
+		}
+		if o.Return == operation.Never {
+			unanswered += o.Ask.Wire.Bytes
+		} else {
+			open = append(open, o)
+		}
+	}
+}
+
+// expire records that element k of an append's Expires exceeds a limit of the period from the given instant on.
+func (p limitsPeriod) expire(o *operation.Op, k int, exceeds int64) {
+	due, w := max(exceeds, o.Call, p.from), o.Ask.Wire
+	if due > p.through {
+		return
+	}
+	if w.Expires == nil {
+		w.Expires = slices.Repeat([]int64{operation.Never}, max(len(w.AgesMillis), 1))
+	}
+	w.Expires[k] = min(w.Expires[k], due)
+}

@@ -1,0 +1,53 @@
+package fields
+
+import (
+	"purgelab/linearizability/internal/form"
+	"purgelab/model/operation"
+)
+
+var wireFields = [...]string{"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms"}
+
+// wire decodes the field on_wire. It refuses unknown members, because ignoring one could change the verdict.
+func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
+	if v.Kind != form.Map {
+		return v.Errorf("expected an object, got %s", v.Kind)
+	}
+	for i := 0; i < len(v.Items); i += 2 {
+		key, x := &v.Items[i], &v.Items[i+1]
+		var err error
+		switch name := key.Text; {
+		case x.Kind == form.Nil:
+		case name == "connection":
+			err = Unsigned(x, &w.Connection)
+		case name == "unreplicated":
+			err = Truth(x, &w.Unreplicated)
+		case name == "held":
+			err = NotNegative(x, &w.Held)
+		case name == "acknowledged":
+			err = NotNegative(x, &w.Acknowledged)
+		case name == "bytes":
+			var size uint32
+			err = Unsigned(x, &size)
+			w.Bytes = int64(size)
+		case name == "age_ms" && x.Kind == form.Seq:
+			err = List(x, &w.AgesMillis, Signed)
+		case name == "age_ms":
+			w.AgesMillis = d.offsets.Take(1)
+			err = Signed(x, &w.AgesMillis[0])
+		default:
+			return key.Errorf("unknown field %q: expected one of %v", name, wireFields)
+		}
+		if err != nil {
+			return About(key.Text, err)
+		}
+	}
+	return nil
+}
+
+// NotNegative reads a whole number of 0 or more.
+func NotNegative(v *form.Value, to *int64) error {
+	if err := Signed(v, to); err != nil || *to >= 0 {
+		return err
+	}
+	return v.Errorf("expected a whole number of 0 or more, got %s", v)
+}

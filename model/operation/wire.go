@@ -1,0 +1,36 @@
+package operation
+
+// Wire is what a recorder between a client and its broker knows of a request, besides its arguments.
+type Wire struct {
+	// Connection identifies the connection, on which no request overtakes a write. It is 0 if that is not promised.
+	Connection uint32
+	// Unreplicated marks an append that the broker may finish after it has served the connection's next request.
+	Unreplicated bool
+	// Held is the time at which the client sent a removal that the recorder delayed until its call, or 0.
+	Held int64
+	// Acknowledged is the time at which a leader acknowledged an append of unknown outcome, or 0.
+	Acknowledged int64
+	// Bytes is what an append adds to the size of the log.
+	Bytes int64
+	// AgesMillis holds how old each message of an append was at its call. A single age stands for all.
+	AgesMillis []int64
+
+	// The reader of a history derives the remaining fields from the limits of the topic.
+
+	// Limited says that the topic had some limit.
+	Limited bool
+	// Expires holds, like AgesMillis, the first time at which a limit may remove each message, or Never. It is nil if
+	// no limit may remove any before the history ends.
+	Expires []int64
+}
+
+// Wire returns what is known of the request on the wire, which may be nothing.
+func (o *Op) Wire() Wire { return orZero(o.Ask.Wire) }
+
+// Expires returns the first time at which a limit of the topic may remove message k of an append, or Never.
+func (o *Op) Expires(k int) int64 {
+	if w := o.Ask.Wire; w != nil && w.Expires != nil {
+		return w.Expires[min(k, len(w.Expires)-1)]
+	}
+	return Never
+}
