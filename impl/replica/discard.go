@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/discard"
@@ -22,8 +24,9 @@ import (
 // without the removal in its log, because a majority has that op. Only a new incarnation could start from a log that
 // lacks it, so such a log is not reported as intact.
 //
-// Timestamps are discarded with the messages. A replica therefore evaluates the look-ups by time in its journal first,
-// and accepts no further ones until it has applied the removal or installed a snapshot.
+// Timestamps are discarded with the messages. A replica therefore evaluates the look-ups by time in its journal first.
+// Those after the removal need only the retained messages. That leaves the ones that precede a removal from a manifest, and are
+// not in the journal yet. Only a snapshot gets the replica past them, and no commit waits for it, because a majority has them.
 
 // discarding tracks the replica's attempts to free a full disk.
 type discarding struct {
@@ -49,6 +52,13 @@ func (r *Replica) needsRemoval(req *op.Request) bool {
 // looksUpByTime reports whether applying a request needs the timestamps of the messages.
 func looksUpByTime(req *op.Request) bool {
 	return req.Kind == op.Poll && req.Strategy == op.AtTimestamp && req.Mutates()
+}
+
+// lacksTimestamps reports whether the replica could not apply the request of a new entry for op n, because it has discarded
+// the messages that the request looks at.
+func (r *Replica) lacksTimestamps(n op.Number, req *op.Request) bool {
+	d := r.discards.Record()
+	return d != nil && n < d.Op && looksUpByTime(req)
 }
 
 // makeRoomFor frees what it can for a snapshot that is ahead of the replica: the journal's copy of the applied
@@ -85,10 +95,11 @@ func (r *Replica) discardDue() bool {
 // discardStep discards the messages below the latest removal that is known to be committed, if it has any, and
 // begins the checkpoint that records the discard.
 func (r *Replica) discardStep() error {
-	d, err := r.previewJournal()
+	d, settled, err := r.previewJournal()
 	if err != nil {
 		return r.retryUpkeep(err)
 	}
+	r.purger.Foresee(settled)
 	if o := r.discarding.offered; o != nil && d.Cut.Below(o.Cut) {
 		d.Cut, d.Op, d.Term = o.Cut, o.Op, o.Term
 	}
@@ -96,6 +107,7 @@ func (r *Replica) discardStep() error {
 	if !r.discardedUpTo().Below(d.Cut) {
 		return nil
 	}
+	d.LookUps = slices.DeleteFunc(d.LookUps, func(l discard.LookUp) bool { return l.Op > d.Op })
 	// A power loss must not take the removal out of the journal, or the ops whose look-ups are recorded.
 	if err := r.jr.Sync(); err != nil {
 		return err

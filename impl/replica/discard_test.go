@@ -359,3 +359,51 @@ func TestJournalFromBeforeARestartIsFreedOnAFullDisk(t *testing.T) {
 	c.passTicks(longTicks + 3*removalTicks)
 	c.requireHolds(1, 6, 40)
 }
+
+// The leader cannot apply the purge whose condition fails, but must still propose the next one.
+func TestPurgeFollowsOneWhoseConditionFails(t *testing.T) {
+	c := stalledCluster(t, 1, smallFiles(Ordered))
+	c.step(1, Input{Intents: []Intent{{Generation: 1, Expected: &op.Position{Incarnation: 1, Offset: 29}}, {Generation: 2, Previous: 1}}})
+	c.passTicks(100)
+	c.requireHolds(1, 0, 0)
+}
+
+// A replica that acknowledges before its fsync could otherwise lose the removal, and keep the checkpoint of the discard.
+func TestDiscardFsyncsTheRemoval(t *testing.T) {
+	c := newClusterOf(t, 1, func(cfg *Config) {
+		smallFiles(Advance)(cfg)
+		cfg.Policy, cfg.JournalBytes, cfg.Compact = Policy{Messages: Replicated, Bookmarks: Replicated}, 1<<20, Compaction{}
+	})
+	c.elect()
+	c.appendNumbered(10)
+	r := c.replicas[0]
+	c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(numbered(10))}})
+	for r.hasConsensusWork() {
+		c.step(1, Input{Work: true, Job: Agree})
+	}
+	c.setFree(1, smallReserve/8)
+	c.settle()
+	c.askAll(deleteBelow(8))
+	c.ask(pollByTime(1, 0))
+	for r.discards.Record() == nil {
+		require.True(t, c.step(1, Input{Work: true}))
+	}
+	require.Equal(t, r.jr.Last(), r.jr.Synced())
+}
+
+func TestCheckpointOfADiscardIsNoSnapshot(t *testing.T) {
+	c := stalledCluster(t, 1, smallFiles(Advance))
+	c.askAll(deleteBelow(2))
+	c.passTicks(100)
+	r := c.replicas[0]
+	c.setFree(1, 1<<20)
+	for done := false; !done; done = r.discards.Record() == nil {
+		c.step(1, Input{Work: true, Job: ApplyOne})
+		_, err := r.eng.Export()
+		require.ErrorContains(t, err, "discarded")
+	}
+	c.passTicks(100)
+	held, err := r.eng.Export()
+	require.NoError(t, err)
+	held.Release()
+}

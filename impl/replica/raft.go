@@ -38,18 +38,21 @@ func (r *Replica) receiveRaft(m *Message) {
 	if !r.noteSpace(m.Raft) {
 		return
 	}
+	taken := m.Raft
 	switch m.Raft.GetType() {
 	case raftpb.MsgApp:
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetCommit()))
-		if !r.acceptsEntries(m.Raft) {
+		if taken = r.takeEntries(m.Raft); taken == nil {
 			return
 		}
 	case raftpb.MsgSnap:
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetSnapshot().GetMetadata().GetIndex()))
+	case raftpb.MsgPreVote, raftpb.MsgVote:
+		taken = r.waiveUncommitted(m.Raft)
 	}
 	// A message that raft rejects, from an unknown sender for example, is not an error of
 	// this replica.
-	if err := r.node.Step(m.Raft); err != nil {
+	if err := r.node.Step(taken); err != nil {
 		r.log.Debug("rejected a raft message", "from", m.From, "error", err)
 	}
 	if o, ok := r.node.Offered(); ok {
@@ -93,6 +96,9 @@ func (r *Replica) writeBatch() error {
 	b, ok := r.node.Ready()
 	if !ok {
 		return nil
+	}
+	if err := r.checkRoomToJournal(b.Entries); err != nil {
+		return err
 	}
 	r.raft.batch = b
 	r.queueCommitted(b.Committed)
@@ -180,7 +186,7 @@ func (r *Replica) followRole() {
 	}
 	if leading {
 		r.purger.BecomeLeader()
-		r.space.lastAppend = r.jr.Last()
+		r.space.lastAppend, r.space.refused, r.space.shortage = r.jr.Last(), 0, shortage{}
 	}
 	if r.raft.leading {
 		r.proposer.forget()

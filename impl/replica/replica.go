@@ -23,12 +23,14 @@
 //	replica.go, step.go   the state; the inputs and outputs of Step
 //	request.go            admission and proposal of client requests
 //	raft.go               journal writes, fsyncs and raft messages
-//	apply.go, read.go     applying committed ops; linearizable reads
+//	apply.go, execute.go  applying committed ops
+//	read.go               linearizable reads
 //	purge.go              the link to the purge design
 //	schedule.go           which piece of disk work comes next
 //	checkpoint.go         checkpoints; compact.go: journal compaction
 //	removal.go            freeing the space of deleted messages
 //	space.go, room.go     a full disk, as the leader and as each replica handles it
+//	giveway.go            replacing a leader whose appends no majority can store
 //	discard.go            freeing a full disk ahead of a removal; preview.go finds that op
 //	store.go              waiting for a store that holds the messages
 //	open.go, errors.go    recovery at startup; the response to disk errors
@@ -100,6 +102,7 @@ type Replica struct {
 	upkeep     upkeep       // checkpoint.go
 	removal    removal      // removal.go
 	space      space        // space.go
+	givingWay  givingWay    // giveway.go
 	discarding discarding   // discard.go
 	store      storeState   // store.go
 	group      membership   // membership.go

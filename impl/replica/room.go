@@ -2,10 +2,12 @@ package replica
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
@@ -15,11 +17,11 @@ import (
 // A replica on a full disk still gets messages: those that were on their way, and those that precede a removal in
 // the log. They may use a part of the reserve:
 //
-//	first half    anything: appends that a lagging follower gets, and a snapshot
-//	second half   only the appends at the end of the log, without which no removal could commit
+//	first half    the appends and the snapshot that a follower takes
+//	second half   messages that it has taken, if others have used their room since
 //	last eighth   no messages, but the records and log entries with which a removal frees the disk
 //
-// A replica that has no room for what it needs next turns to discard.go.
+// A replica that has no room for what it needs next turns to discard.go, and a leader that waits for it to giveway.go.
 
 // maxMargin limits the part of the reserve that messages never take. It is less than the server's ballast.
 const maxMargin = 2 << 20
@@ -45,63 +47,91 @@ func (e *NoRoomError) Unwrap() error { return vfs.ErrNoSpace }
 
 const fullDiskAdvice = "delete records, purge or delete a topic, or give the node more disk space"
 
-// incoming counts the bytes of the log entries that a follower has accepted, and that still have to be written.
+// incoming counts the bytes of the log entries that still have to be written: those that a follower has taken, and, on their way
+// to the journal, a leader's proposals.
 type incoming struct {
 	toJournal, toSegments int64
 }
 
-// acceptsEntries reports whether a follower can take the entries in a leader's message. Otherwise the message counts
-// as lost, and the follower asks for a snapshot, whose manifest tells it what has been removed.
-func (r *Replica) acceptsEntries(m *raftpb.Message) bool {
+// takeEntries returns the part of a leader's message that a follower can take: the entries before the first one that it has to
+// refuse. It returns nil if the whole message counts as lost. After a refusal the follower asks for a snapshot, whose manifest
+// tells it what has been removed.
+func (r *Replica) takeEntries(m *raftpb.Message) *raftpb.Message {
 	entries := m.GetEntries()
-	for len(entries) > 0 && r.holdsEntry(entries[0]) {
-		entries = entries[1:]
+	if r.cfg.Space == nil && r.discards.Record() == nil {
+		return m
 	}
-	if r.discards.Record() != nil && r.anyRequest(entries, looksUpByTime) {
-		r.askForSnapshot()
-		return false
+	n := 0
+	for n < len(entries) && r.holdsEntry(entries[n].GetIndex(), entries[n].GetTerm()) {
+		n++
 	}
-	if r.cfg.Space == nil || len(entries) == 0 {
-		return true
+	if n == len(entries) {
+		return m
 	}
-	var bytes int64
-	for _, e := range entries {
-		bytes += int64(len(e.GetData()))
+	room := int64(math.MaxInt64)
+	if r.cfg.Space != nil {
+		s := r.cfg.Space()
+		room, r.space.full = s.halfReserve(), r.space.full || s.Spare < 0
 	}
-	s, in := r.cfg.Space(), &r.space.incoming
-	if 2*bytes+in.toJournal+in.toSegments+r.bytesToFetch() > s.halfReserve() && r.anyRequest(entries, isAppend) {
-		r.space.full = r.space.full || s.Spare < 0
-		r.askForSnapshot()
-		reachesCommit := entries[len(entries)-1].GetIndex() >= m.GetCommit()
-		if !reachesCommit || bytes+in.toJournal > s.aboveMargin() {
-			r.space.refused = max(0, 2*bytes-s.Reserve/2)
+	for n < len(entries) && r.takeEntry(entries[n], room) {
+		n++
+	}
+	if n == len(entries) {
+		r.space.shortage, r.space.refused = shortage{}, 0
+		return m
+	}
+	if n == 0 && r.holdsEntry(m.GetIndex(), m.GetLogTerm()) {
+		return nil // an acknowledgement would only make the leader repeat the entries at once
+	}
+	return &raftpb.Message{
+		Type: m.Type, From: m.From, To: m.To, Term: m.Term, Index: m.Index, LogTerm: m.LogTerm, Commit: m.Commit, Entries: entries[:n],
+	}
+}
+
+// takeEntry reports whether the follower takes a new entry, and counts it if so. room is what all incoming messages may take.
+func (r *Replica) takeEntry(e *raftpb.Entry, room int64) bool {
+	in, bytes := &r.space.incoming, int64(len(e.GetData()))
+	needed := 2*bytes + in.toJournal + in.toSegments + r.bytesToFetch()
+	if needed > room || r.discards.Record() != nil {
+		switch req := requestOf(e); {
+		case isAppend(req) && needed > room:
+			r.space.refused = max(0, needed-r.cfg.Space().Reserve/2)
+			r.askForSnapshot(false)
+			return false
+		case r.lacksTimestamps(r.lineage.opOf(op.Number(e.GetIndex())), req):
+			r.askForSnapshot(true)
 			return false
 		}
 	}
-	r.space.shortage, r.space.refused = shortage{}, 0
 	in.toJournal += bytes
 	in.toSegments += bytes
 	return true
 }
 
-func (r *Replica) holdsEntry(e *raftpb.Entry) bool {
-	n := op.Number(e.GetIndex())
+func (r *Replica) holdsEntry(index, term uint64) bool {
+	n := op.Number(index)
 	if n > r.jr.Last() {
 		return false
 	}
-	term, err := r.jr.Term(max(n, r.jr.First()-1))
-	return n < r.jr.First() || err == nil && term == e.GetTerm()
+	held, err := r.jr.Term(max(n, r.jr.First()-1))
+	return n < r.jr.First() || err == nil && held == term
 }
 
-// anyRequest reports whether one of the log entries has a request that the given function accepts.
-func (r *Replica) anyRequest(entries []*raftpb.Entry, accepts func(*op.Request) bool) bool {
-	return slices.ContainsFunc(entries, func(e *raftpb.Entry) bool {
-		if e.GetType() != raftpb.EntryNormal {
-			return false
-		}
-		c, err := decodeCommand(r.lineage.opOf(op.Number(e.GetIndex())), e.GetData())
-		return err == nil && accepts(&c.Request)
-	})
+// requestIn returns the request in the data of a log entry. It returns noRequest for an entry that has none or is not normal,
+// and leaves a malformed one for apply to report.
+func requestIn(normal bool, data []byte) *op.Request {
+	if !normal || len(data) == 0 {
+		return &noRequest
+	}
+	c, err := decodeCommand(0, data)
+	if err != nil {
+		return &noRequest
+	}
+	return &c.Request
+}
+
+func requestOf(e *raftpb.Entry) *op.Request {
+	return requestIn(e.GetType() == raftpb.EntryNormal, e.GetData())
 }
 
 func isAppend(req *op.Request) bool { return req.Kind == op.Append }
@@ -112,6 +142,20 @@ func (r *Replica) bytesToFetch() int64 {
 		return 0
 	}
 	return r.fetch.pull.Left()
+}
+
+// checkRoomToJournal returns a *NoRoomError if a batch of entries has messages, and would take the margin of the reserve. Others
+// have then used their room since the replica took them. Raft cannot give entries back, so the replica has to stop, as it would
+// after a failed write. It has neither sent nor acknowledged them.
+func (r *Replica) checkRoomToJournal(entries []raftlog.Entry) error {
+	if r.cfg.Space == nil || len(entries) == 0 {
+		return nil
+	}
+	bytes, room := int64(dataBytes(entries)), r.cfg.Space().aboveMargin()
+	if bytes > room && slices.ContainsFunc(entries, func(e raftlog.Entry) bool { return isAppend(requestIn(e.Type == raftlog.Normal, e.Data)) }) {
+		return &NoRoomError{What: "new entries of the journal", Bytes: bytes, Room: room}
+	}
+	return nil
 }
 
 // checkRoomToApply returns a *NoRoomError if the messages of an effect would take the margin of the reserve.

@@ -154,6 +154,7 @@ func (r *Replica) sendChunk() error {
 	}
 	if m != nil {
 		r.node.Fetching(to)
+		r.givingWay.blocked = 0 // the next op may only be waiting for this transfer
 		r.sendTransfer(datadir.MachineOf(to), m)
 	}
 	return nil

@@ -21,6 +21,7 @@ import (
 //     without them. It does send the ops up to the last deletion, or a snapshot, because those
 //     free the follower's disk.
 //   - A follower takes only what fits (room.go), and frees the removed messages first (discard.go).
+//   - If no majority takes the appends in the log, the leader gives way (giveway.go).
 //
 // To raft, a withheld message is a lost one, so none of this affects safety.
 
@@ -96,7 +97,7 @@ func (r *Replica) tickSpace() {
 		s.fullTicks, s.refused = 0, 0
 	}
 	if s.shortage.ticks > 0 && s.shortage.err == nil {
-		r.askForSnapshot() // it may fit by now
+		r.askForSnapshot(false) // it may fit by now
 	}
 	r.findForgottenRemovals()
 	for i := range s.followers {
@@ -107,26 +108,31 @@ func (r *Replica) tickSpace() {
 }
 
 // findForgottenRemovals frees, on a full disk, messages whose removal preceded a restart. A replica then does not know
-// which ops held them, so it keeps them in its journal, and as leader it does not tell a full follower.
+// which ops held them, so it keeps them in its journal, and as leader it does not tell a full follower. It also frees the
+// appends that an election has dropped.
 func (r *Replica) findForgottenRemovals() {
 	s := &r.space
 	if s.fullTicks >= knownTicks && r.eng.Facts().Start > 0 {
 		r.dropJournalUpTo(r.removal.unsampled)
 	}
+	if s.fullTicks >= knownTicks && r.jr.HoldsSuperseded() {
+		r.dropJournalUpTo(r.applied)
+	}
 	if s.fullTicks == longTicks {
 		r.log.Warn("the disk stays full", "replica", r.cfg.ID, "partition", r.cfg.Partition, "advice", fullDiskAdvice)
 	}
 	if s.fullTicks >= longTicks && s.askedTerm != r.raft.term {
-		r.askForSnapshot()
+		r.askForSnapshot(false)
 	}
 }
 
-// askForSnapshot makes a follower fetch the leader's snapshot, although Raft has not offered it.
-func (r *Replica) askForSnapshot() {
+// askForSnapshot makes a follower fetch the leader's snapshot, although Raft has not offered it. needed says that
+// the log cannot replace it, whatever room the disk gains.
+func (r *Replica) askForSnapshot(needed bool) {
 	if leader := r.node.Status().Leader; leader != 0 && !r.raft.leading && r.space.askDelay == 0 {
 		r.space.askDelay = askTicks
 		r.beginFetch(leader)
-		r.fetch.needed = r.fetch.needed || r.space.shortage.ticks > 0
+		r.fetch.needed = r.fetch.needed || needed || r.space.shortage.ticks > 0
 	}
 }
 
@@ -205,20 +211,21 @@ func (r *Replica) mustSendAppends() bool {
 // it always returns true.
 func (r *Replica) hasQuorum(counts func(*follower) bool) bool {
 	s := &r.space
-	if !slices.ContainsFunc(s.followers, func(f follower) bool { return f.full }) {
+	if !s.anyFollowerFull() {
 		return true
 	}
-	quorum := func(voters []uint64) bool {
-		n := 0
-		for _, id := range voters {
-			if f := s.follower(id); id == r.dir.Member.ID || f != nil && counts(f) {
-				n++
-			}
+	ids := []uint64{r.dir.Member.ID}
+	for i := range s.followers {
+		if f := &s.followers[i]; counts(f) {
+			ids = append(ids, f.member)
 		}
-		return len(voters) == 0 || 2*n > len(voters)
 	}
 	members := r.node.Members()
-	return quorum(members.Voters) && quorum(members.Outgoing)
+	return members.HasQuorum(ids)
+}
+
+func (s *space) anyFollowerFull() bool {
+	return slices.ContainsFunc(s.followers, func(f follower) bool { return f.full })
 }
 
 // lacksRoom reports whether the leader must refuse a request for lack of disk space, on its own
@@ -257,7 +264,7 @@ func (r *Replica) withholds(m *raftpb.Message) bool {
 	for len(entries) > 0 && r.lineage.opOf(op.Number(entries[0].GetIndex())) <= r.removal.released {
 		entries = entries[1:]
 	}
-	if !r.anyRequest(entries, isAppend) {
+	if !slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return isAppend(requestOf(e)) }) {
 		return false
 	}
 	f.paused = r.cfg.ElectionTicks / 2

@@ -82,20 +82,24 @@ func TestFollowerWithAFullDiskLagsUntilAPurge(t *testing.T) {
 }
 
 func TestPurgeCommitsWithAFullFollowerWhenTheOtherIsDown(t *testing.T) {
-	c := newClusterOf(t, 3, promptly(Ordered))
-	c.elect()
-	leader := c.leader()
-	small, other := leader%3+1, (leader+1)%3+1
-	c.limitDisk(small, 30_000)
-	require.Equal(t, 20, c.fill(20))
-	c.crash(other, false)
-	c.passTicks(100)
-	require.Equal(t, leader, c.leader())
-	require.True(t, c.replicas[leader-1].View().DiskFull)
-	require.Zero(t, c.fill(1))
-	c.purgeFirst()
-	c.passTicks(2 * removalTicks)
-	require.Equal(t, 5, c.fill(5))
+	// The follower takes the missing messages into its reserve. If there are more, it first frees its journal, and is no longer full.
+	for messages, staysFull := range map[int]bool{18: true, 20: false} {
+		c := newClusterOf(t, 3, promptly(Ordered))
+		c.elect()
+		leader := c.leader()
+		small, other := leader%3+1, (leader+1)%3+1
+		c.limitDisk(small, 30_000)
+		require.Equal(t, messages, c.fill(messages))
+		require.Less(t, c.replicas[small-1].applied, c.replicas[leader-1].applied)
+		c.crash(other, false)
+		c.passTicks(100)
+		require.Equal(t, leader, c.leader())
+		require.Equal(t, staysFull, c.replicas[leader-1].View().DiskFull)
+		require.Equal(t, staysFull, c.fill(1) == 0)
+		c.purgeFirst()
+		c.passTicks(2 * removalTicks)
+		require.Equal(t, 5, c.fill(5))
+	}
 }
 
 func TestSnapshotThatDoesNotFitIsNotFetched(t *testing.T) {

@@ -55,6 +55,8 @@ type View struct {
 	DiskFull bool
 	// NoRoom, if not nil, says which retained messages do not fit on this replica's disk, and what an operator can do.
 	NoRoom error
+	// AwaitsRoom is true if the replica cannot catch up, because its next op or the leader's snapshot has no room.
+	AwaitsRoom bool
 	// Discarded is true from when a full disk makes the replica free messages ahead of their removal, until it has
 	// applied that op and written a checkpoint. Records may fail meanwhile.
 	Discarded bool
@@ -86,6 +88,7 @@ func (r *Replica) View() View {
 	v.Fencing = !r.storeStatus().Fenced
 	v.Outage, v.Removal = r.storeStatus().Outage, r.storeStatus().Removal.Add(r.removal.status)
 	v.DiskFull = r.space.full || !r.raft.leading && r.space.reportsFull() || r.raft.leading && r.needsFullFollower()
+	v.AwaitsRoom = r.awaitsRoom() || r.space.shortage.ticks > 0
 	v.NoRoom, v.Discarded = r.noRoom(), r.discards.Record() != nil || r.discards.Saved()
 	return v
 }

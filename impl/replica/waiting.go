@@ -62,6 +62,8 @@ func (r *Replica) consensusWaitsFor() string {
 		return "free disk space"
 	case r.group.joining:
 		return fmt.Sprintf("a leader to make member %x a voter (after %d requests)", r.dir.Member.ID, r.group.joinAttempts)
+	case st.Leader == 0 && r.givingWay.left > 0:
+		return "another replica to lead (no majority has room for its log)"
 	case st.Leader == 0 && r.stuck():
 		return "another replica to lead (it abstains because it cannot apply or store its ops)"
 	case st.Leader == 0:

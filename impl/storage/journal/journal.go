@@ -125,6 +125,8 @@ type Journal struct {
 
 	files []begun  // the log's files, ending with the one being written
 	below []uint32 // numbers of the files that compaction dropped, to be removed
+	// superseded is the number of the last file with an entry that replaces others, or 0.
+	superseded uint32
 
 	// tail holds the newest entries, up to the last; older ones are read from
 	// disk.
@@ -158,6 +160,9 @@ func (j *Journal) Last() op.Number { return j.base + op.Number(len(j.index)) }
 
 // Synced returns the highest op up to which all of the log's current entries are fsynced.
 func (j *Journal) Synced() op.Number { return j.syncedOp }
+
+// HoldsSuperseded reports whether the files may still hold entries that later ones have replaced.
+func (j *Journal) HoldsSuperseded() bool { return j.superseded > 0 && j.superseded >= j.FirstFile() }
 
 // State implements raftlog.Log. An empty journal reports term 1 and commit index 1, because every
 // log implicitly begins with op 1 of term 1.
@@ -264,6 +269,9 @@ func (j *Journal) addFrame(at int64, f *frame) {
 func (j *Journal) add(n op.Number, r ref) {
 	if n <= j.syncedOp {
 		j.syncedOp = n - 1
+	}
+	if n <= j.Last() {
+		j.superseded = r.file
 	}
 	j.index = j.index[:n-j.base-1]
 	if len(j.index) == cap(j.index) {

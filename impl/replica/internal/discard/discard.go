@@ -47,7 +47,8 @@ type Record struct {
 	Term uint64
 	// Start is the start as of the last applied op. After a purge it is outdated, and the start is 0.
 	Start Cut
-	// LookUps has an element for each op in the journal that looks a message up by time, and is not applied yet.
+	// LookUps has an element for each op in the journal that looks a message up by time, precedes Op and is not applied yet.
+	// Elements for later ops mean nothing.
 	LookUps []LookUp
 }
 
@@ -61,11 +62,11 @@ type LookUp struct {
 }
 
 // Find returns the result of the look-up that op n makes.
-func (r *Record) Find(n op.Number) (LookUp, bool) {
+func (r *Record) Find(n op.Number) (LookUp, error) {
 	if i := slices.IndexFunc(r.LookUps, func(l LookUp) bool { return l.Op == n }); i >= 0 {
-		return r.LookUps[i], true
+		return r.LookUps[i], nil
 	}
-	return LookUp{}, false
+	return LookUp{}, fmt.Errorf("op %d looks a message up by time, but the messages were discarded without its result", n)
 }
 
 // Engine is a storage engine that shows the state as of the last applied op, even if it has discarded messages.
@@ -174,10 +175,11 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	if r == nil {
 		return e.Engine.FirstAt(ts)
 	}
-	n := e.Engine.Facts().Applied + 1
-	l, ok := r.Find(n)
-	if !ok {
-		return 0, 0, false, fmt.Errorf("op %d looks a message up by time, but the messages were discarded without its result", n)
-	}
-	return l.Offset, 0, l.Found, nil
+	l, err := r.Find(e.Engine.Facts().Applied + 1)
+	return l.Offset, 0, l.Found, err
+}
+
+// FirstStored is FirstAt among the messages that are not discarded.
+func (e *Engine) FirstStored(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error) {
+	return e.Engine.FirstAt(ts)
 }
