@@ -61,9 +61,14 @@ var promises = map[string]string{
 	"OnlyKeptOrStraddling": "After the sweep, only the kept batch and a batch that straddles the start hold deleted records.",
 	"RemovalFreesRecords":  "A removal that succeeds frees the requested records, except for those that the clamp keeps.",
 
-	"IntactLogIsWhole":     "A log that counts as intact holds every message that it retains.",
-	"OnlyRemovedDiscarded": "A replica discards only messages below a committed removal.",
-	"RemovalFreesDisk":     "Once a committed removal leaves messages that fit, every replica catches up and frees the others.",
+	"IntactLogIsWhole":        "A log that counts as intact holds every message that it retains.",
+	"KeepsAcknowledged":       "A full replica keeps the committed ops that it has acknowledged.",
+	"LeaderHasCommitted":      "No election drops a committed op.",
+	"PollsHaveResults":        "A replica that has discarded messages can apply every poll in its journal.",
+	"RemovalIsApplied":        "A requested removal commits, and reaches each replica on whose disk the retained messages fit.",
+	"TakesOpsWithoutMessages": "A replica that holds the last removal helps to commit every op but an append.",
+	"OnlyRemovedDiscarded":    "A replica discards only messages below a committed removal.",
+	"RemovalFreesDisk":        "Once a committed removal leaves messages that fit, every replica catches up and frees the others.",
 
 	"AppendAfterReplySurvives": "An append that is sent after a purge's reply survives that purge.",
 	"EveryReplicaPurges":       "Once the restarts have ended, every replica has purged.",

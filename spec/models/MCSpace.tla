@@ -13,6 +13,20 @@ Never == FALSE
 (* The replica acts on a removal in its journal before that op is committed. *)
 CutOfAllOps == Start(last)
 
+(* The replica refuses every poll until it has applied the removal. *)
+AnyPollInADiscard(n) == IsPoll(n) /\ ~Serving
+
+(* It discards without evaluating the polls in its journal. *)
+NoPolls(cut) == {}
+
+(* To make room for an append, it also empties its journal. *)
+EmptyJournal ==
+    /\ Stalled /\ CutInJournal > mem.cut
+    /\ mem' = [mem EXCEPT !.cut = CutInJournal] /\ ckpt' = mem'
+    /\ segments' = {x \in segments : x >= CutInJournal}
+    /\ journal' = {} /\ last' = mem.applied
+    /\ UNCHANGED <<leader, snapshot, world>>
+
 (* The replica serves, or its log counts as intact, whatever it has discarded. *)
 Always == TRUE
 ==============================================================================

@@ -18,7 +18,8 @@ var designProperties = map[string]string{
 	"Purge":         "Safety Inv AlwaysForward",
 	"PurgeInPlace":  "Safety Inv AlwaysForward",
 	"DeleteRecords": "Safety Inv AlwaysForward",
-	"Space":         "TypeOK OnlyRemovedDiscarded NoHiddenFresh IntactLogIsWhole RemovalFreesDisk",
+	"Space":         "TypeOK OnlyRemovedDiscarded NoHiddenFresh IntactLogIsWhole PollsHaveResults TakesOpsWithoutMessages KeepsAcknowledged RemovalFreesDisk",
+	"SpaceGroup":    "TypeOK LeaderHasCommitted RemovalIsApplied",
 	"MCKeepLast":    "NoResurrectedMessage NoFreshLoss",
 	"AgreedLog":     "TypeOK CommittedPrefixSafe AckDurable RefinesAgreement",
 	"Partition": `BookmarkBound NamesSteps StartMonotone LatestMonotone AutoCommitMonotone EarliestIsStart GenerationMonotone
