@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -93,10 +94,42 @@ func (f *Faults) enlargeForSecondLog(m *machine, s *slot, i op.Incarnation) {
 	}
 }
 
+// restartForRoom restarts a machine, as the server would restart its replica, if err says that others have used the room
+// for entries which the replica had taken. It reports whether it did.
+func (c *Cluster) restartForRoom(m *machine, err error) bool {
+	if _, ok := errors.AsType[*replica.NoRoomError](err); !ok || !c.limited {
+		return false
+	}
+	c.Faults.stop(m, false, diskRestart)
+	return true
+}
+
+// keepRoom is called before a machine loses power, and the function that it returns afterwards. That enlarges the disk by the
+// files whose removal was undone. A real file system does not reuse their blocks until the removal is durable.
+func (f *fleet) keepRoom(m *machine) func() {
+	if !f.limited {
+		return func() {}
+	}
+	before := m.Disk.Used(blockBytes)
+	return func() {
+		m.volume.Total += max(0, m.Disk.Used(blockBytes)-before)
+		m.volume.Apply()
+	}
+}
+
 // TakeFreeSpace lets another program take all that is free on a machine's disk. It needs LimitDisks.
 func (f *Faults) TakeFreeSpace(id int) {
 	m := &f.machines[id]
 	m.crowd(m.volume.Ballast())
+}
+
+// ReturnSpace lets the other program free all that it has taken. It needs LimitDisks.
+func (f *Faults) ReturnSpace() {
+	for id := 1; id <= f.o.Replicas; id++ {
+		v := f.machines[id].volume
+		v.Others = 0
+		v.Apply()
+	}
 }
 
 // Room returns the bytes that partition p could hold on every disk before that disk counts as full. If that is less

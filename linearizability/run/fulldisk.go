@@ -19,6 +19,7 @@ import (
 //  4. Every replica must catch up, no disk may stay full, and an append must succeed.
 //
 // Messages fit if the journal and the segments can each hold a copy. The trace ends before this phase.
+// rush.go has another form of steps 2 to 4.
 
 const (
 	// The smallest disk has the size of messagesPerDisk messages, and so holds fewer than half as many.
@@ -43,7 +44,8 @@ type filling struct {
 	*simulation
 	settings     *Settings
 	rand         *rand.Rand
-	partition    int
+	live         []int // the partitions
+	partition    int   // the first of them
 	messageBytes int64
 	longJournals bool // the journals keep a copy of every message
 	// sent counts the appends so far, and stored those that were acknowledged.
@@ -56,7 +58,11 @@ func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck 
 	if smallest == 0 || !s.canDiscard(s.tuning()) || len(live) == 0 || !c.Sound() {
 		return nil, nil
 	}
-	f := &filling{simulation: m, settings: s, rand: sim.Split(s.Seed, "full-disk"), partition: live[0], messageBytes: smallest / messagesPerDisk}
+	rushes := s.tuning()["rushes"] > 0
+	if rushes {
+		smallest = max(smallest, leastRushDisk)
+	}
+	f := &filling{simulation: m, settings: s, rand: sim.Split(s.Seed, "full-disk"), live: live, partition: live[0], messageBytes: smallest / messagesPerDisk}
 	f.longJournals = s.CompactOps == 0 || f.rand.IntN(3) > 0
 	var sizes []int64
 	percents := diskPercents[f.rand.IntN(len(diskPercents))]
@@ -65,13 +71,25 @@ func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck 
 	}
 	m.trace.keep = false
 	c.Faults.LimitDisks(sizes, f.longJournals)
-	for _, step := range []func(context.Context) (*sim.Obstacle, error){f.quiesce, f.fill, f.remove, f.appendAgain, m.readAll} {
+	if rushes {
+		stuck, err = inTurn(ctx, f.quiesce, f.rushes, m.readAll)
+	} else {
+		stuck, err = inTurn(ctx, f.quiesce, f.fill, f.remove, f.appendAgain, m.readAll)
+	}
+	if stuck == nil && err == nil {
+		m.checkAtRest(s)
+	}
+	return stuck, err
+}
+
+// inTurn takes the steps of a phase, until one of them is stuck or fails.
+func inTurn(ctx context.Context, steps ...func(context.Context) (*sim.Obstacle, error)) (stuck *sim.Obstacle, err error) {
+	for _, step := range steps {
 		if stuck, err = step(ctx); stuck != nil || err != nil {
-			return stuck, err
+			break
 		}
 	}
-	m.checkAtRest(s)
-	return nil, nil
+	return stuck, err
 }
 
 // canDiscard reports whether every replica uses the storage that can discard messages on a full disk.
@@ -81,16 +99,29 @@ func (s *Settings) canDiscard(t tuning) bool {
 
 // request lets a client make one request, and waits for its outcome.
 func (f *filling) request(ctx context.Context, o sim.Order) (stuck *sim.Obstacle, err error) {
-	o.Request.Partition = op.Partition(f.partition)
 	f.script.orders = append(f.script.orders, o)
 	f.cluster.Clients.Resume()
 	return f.within(ctx, RestTicks, f.cluster.Clients.Idle)
 }
 
-func (f *filling) nextAppend() *op.Request {
+// insist repeats a removal until it is answered. It needs no session, which a full replica could not open.
+func (f *filling) insist(ctx context.Context, removal op.Request) (stuck *sim.Obstacle, err error) {
+	for answered := false; !answered; answered = f.script.outcome == sim.Answered {
+		if stuck, err = f.request(ctx, sim.Order{Request: new(removal), Sessionless: true}); stuck != nil || err != nil {
+			return stuck, err
+		}
+	}
+	return nil, nil
+}
+
+func (f *filling) nextAppend() *op.Request { return f.appendOf(f.messageBytes) }
+
+// appendOf returns an append of one new message of the given size.
+func (f *filling) appendOf(bytes int64) *op.Request {
 	f.sent++
 	name := fmt.Sprintf("fill%d", f.sent)
-	return &op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(name + strings.Repeat(".", int(f.messageBytes)-len(name)))}}
+	payload := op.Payload(name + strings.Repeat(".", int(bytes)-len(name)))
+	return &op.Request{Kind: op.Append, Partition: op.Partition(f.partition), Payloads: []op.Payload{payload}}
 }
 
 func (f *filling) fill(ctx context.Context) (stuck *sim.Obstacle, err error) {
@@ -128,11 +159,16 @@ func (f *filling) crowd() {
 		}
 	}
 	if f.rand.IntN(2) == 0 {
-		f.cluster.Crash(ids, f.settings.Messages == "persisted" && f.settings.Bookmarks == "persisted", f.downtime())
+		f.cluster.Crash(ids, f.persisted(), f.downtime())
 	}
 	for _, id := range ids {
 		f.cluster.Faults.TakeFreeSpace(id)
 	}
+}
+
+// persisted reports whether a power loss keeps every acknowledged write.
+func (f *filling) persisted() bool {
+	return f.settings.Messages == "persisted" && f.settings.Bookmarks == "persisted"
 }
 
 func (f *filling) downtime() int64 { return (1 + f.rand.Int64N(100)) * sim.Millisecond }
@@ -155,10 +191,9 @@ func (f *filling) remove(ctx context.Context) (stuck *sim.Obstacle, err error) {
 			defer c.Faults.AimAt(id, sim.Aim{Nth: 1 + f.rand.IntN(40), After: f.rand.IntN(2) == 0, Power: power, Down: f.downtime()})()
 		}
 	}
-	for answered := false; !answered; answered = f.script.outcome == sim.Answered { // a session may have been evicted
-		if stuck, err = f.request(ctx, sim.Order{Request: new(request), Sessionless: true}); stuck != nil || err != nil {
-			return stuck, err
-		}
+	request.Partition = op.Partition(f.partition)
+	if stuck, err = f.insist(ctx, request); stuck != nil || err != nil {
+		return stuck, err
 	}
 	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Obstacle() == nil && c.Faults.FullDisk(f.partition) == nil })
 	if stuck != nil && c.Obstacle() == nil {

@@ -37,6 +37,20 @@ func TestRemovalsFreeFullDisks(t *testing.T) {
 	require.GreaterOrEqual(t, removals, 10)
 }
 
+func TestPurgesEndRushes(t *testing.T) {
+	removals := 0
+	for seed := range uint64(8) {
+		s := fullDiskSettings(seed)
+		s.Clients, s.Partitions, s.Tune = 4, 2, s.Tune+",rushes=2"
+		r, err := Run(t.Context(), s)
+		require.NoError(t, err)
+		_, reason := r.FirstFailure()
+		require.Equal(t, verdict.Pass, r.Verdict, "seed %d: %s", seed, reason)
+		removals += r.Coverage.FullDiskRemovals
+	}
+	require.GreaterOrEqual(t, removals, 8)
+}
+
 func TestReplicaThatNeedsRoomToFreeRoomIsStuck(t *testing.T) {
 	suite.Integration(t)
 	open := changeConfig(func(c *replica.Config) { c.Engine = withoutDiscards{} })

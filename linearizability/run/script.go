@@ -22,6 +22,7 @@ type script struct {
 	reads       []*op.Request // remaining final reads or probes
 	visiting    op.Partition  // of the last of those that was sent
 	orders      []sim.Order   // remaining requests of the removal on full disks
+	rush        *rush         // chooses the requests while it is set
 	outcome     sim.Outcome   // of the last call
 	appended    op.Position   // of the last acknowledged append
 	probing     bool          // the liveness probes are running; they are not recorded
@@ -40,6 +41,9 @@ type abandonedPurge struct {
 
 // Next implements sim.Script. It returns the client's next request, or false if it has none.
 func (s *script) Next(client int, at int64) (sim.Order, bool) {
+	if s.rush != nil {
+		return s.rush.next()
+	}
 	if client == 0 && len(s.orders) > 0 {
 		o := s.orders[0]
 		s.orders = s.orders[1:]
@@ -104,6 +108,9 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 	s.outcome = o
 	if o == sim.Answered && c.Request.Kind == op.Append && reply.Code == op.OK {
 		s.appended = reply.Position
+		if p := c.Request.Partition; s.rush != nil {
+			s.rush.appended[p] = append(s.rush.appended[p], reply)
+		}
 	}
 	ms := at / sim.Millisecond
 	switch o {

@@ -68,6 +68,7 @@ func (p *parameter) values(s *Settings, earlier tuning) []int {
 //	full-disks        the percentage of the time for which another program keeps a disk full
 //	disk-kib          after the workload, the machines restart on disks with at least this much room, which a client
 //	                  fills and then frees; see fulldisk.go. Not with stores, in-place, reset-record or corrupted disks
+//	rushes            with disk-kib, how often all clients fill those disks, of at least 1 MiB, under faults; see rush.go
 //	failing-steps     retryable steps that get I/O errors throughout a plan that has disk errors
 //	stalls            how often a replica's disk work hangs for longer than an election
 //	transfer-crashes  how often the receiver of a snapshot crashes before an fsync, and resumes
@@ -127,6 +128,7 @@ var parameters = []parameter{
 	{"prompt-removal", 1, 1, []int{0, 1}},
 	{"full-disks", 1, 60, []int{0, 0, 0, 0, 10, 30}},
 	{"disk-kib", 256, 1 << 16, []int{0}},
+	{"rushes", 1, 100, []int{0}},
 	{"failing-steps", 1, 20, []int{0, 3}},
 	{"stalls", 1, 100, []int{0, 0, 3}},
 	{"transfer-crashes", 1, 100, []int{0, 3}},
@@ -257,6 +259,8 @@ func (s *Settings) mayDraw(name string, earlier tuning) bool {
 		return !s.inPlace()
 	case "disk-kib":
 		return s.canDiscard(earlier)
+	case "rushes":
+		return earlier["disk-kib"] > 0 && s.Clients <= maxClientsWithIncarnations
 	case "agreed-floors":
 		return !s.rejoins() && s.Replicas > 1
 	case "lossy-fsync":

@@ -149,6 +149,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 		if p.name == "late-entries" {
 			continue // see TestLateEntriesOvertakeSnapshots
 		}
+		if p.name == "rushes" {
+			tune["disk-kib"], before = 256, outcome(messages, "disk-kib=256")
+		}
 		if p.name == "store-failures" {
 			tune["stores"], before = 1, outcome(messages, "stores=1")
 		}
