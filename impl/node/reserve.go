@@ -2,12 +2,10 @@ package node
 
 import (
 	"cmp"
-	"errors"
-	"os"
+	"fmt"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"purgelab/impl/internal/reserve"
@@ -16,8 +14,8 @@ import (
 )
 
 const (
-	// ballastFile holds a part of the reserve. It has no content.
-	ballastFile = "reserve"
+	// ballastFile holds a part of the reserve, and inodeDir some inodes. Neither has content.
+	ballastFile, inodeDir = "reserve", "reserve-inodes"
 	// measureEvery is how long a measurement of the free space stays valid.
 	measureEvery = 50 * time.Millisecond
 )
@@ -30,27 +28,39 @@ const (
 // Wrap returns, a write that finds no space shrinks the ballast and is retried. The ballast grows
 // back when there is room. A Reserve is safe for concurrent use.
 type Reserve struct {
-	file    string // the ballast
 	size    func(total int64) int64
-	measure func(dir string) (free, total int64, err error)
+	measure func(dir string) (usage, error)
 	written atomic.Int64 // bytes written since the last measurement
 
 	mu       sync.Mutex
 	space    replica.Space
 	measured time.Time
+	blocks   ballast
+	inodes   inodeBallast
+	rootOnly int64 // the most that usage has reported; it falls as root uses its share
+}
+
+// usage is the state of a file system.
+type usage struct {
+	// free is what an unprivileged user can still write, and rootOnly what is free beyond that, but not for this process.
+	free, rootOnly, total int64
+	noInodes              bool
+	separateMetadata      bool // metadata may run out of room although blocks for data are free
 }
 
 // NewReserve returns a Reserve, which keeps disk space free so that the replicas in dir can still
 // delete messages when the disk fills up. A size of 0 bytes selects the default. NewReserve does
 // not touch dir, which the caller must lock before the first use.
 func NewReserve(dir string, bytes int64) *Reserve {
-	return NewReserveFile(filepath.Join(dir, ballastFile), func(total int64) int64 { return cmp.Or(bytes, reserve.DefaultBytes(total)) })
+	r := NewReserveFile(filepath.Join(dir, ballastFile), func(total int64) int64 { return cmp.Or(bytes, reserve.DefaultBytes(total)) })
+	r.inodes.dir = filepath.Join(dir, inodeDir)
+	return r
 }
 
 // NewReserveFile is like NewReserve, but takes the path of the ballast file, and a function from the
-// size of the file system to that of the reserve.
+// size of the file system to that of the reserve. It holds no inodes.
 func NewReserveFile(path string, size func(total int64) int64) *Reserve {
-	return &Reserve{file: path, size: size, measure: freeSpace}
+	return &Reserve{blocks: ballast{path: path}, size: size, measure: measureUsage}
 }
 
 // Measure is like Space, but never uses an earlier measurement. It is for a caller that does not write
@@ -73,67 +83,92 @@ func (r *Reserve) Space() replica.Space {
 	return replica.Space{Spare: r.space.Spare - r.written.Load(), Reserve: r.space.Reserve}
 }
 
-func (r *Reserve) refresh() replica.Space { return reserve.Measure(volume{r}, r.size) }
+// refresh measures the file system, and grows both ballasts if there is room. A disk without spare inodes counts as full.
+func (r *Reserve) refresh() replica.Space {
+	u := r.usage()
+	r.rootOnly = max(r.rootOnly, u.rootOnly)
+	s := reserve.Measure(volume{&r.blocks, u, r.cover(u)}, r.size)
+	if s.Spare >= 0 && u.total > 0 && !r.inodes.fill() {
+		s.Spare = -1
+	}
+	return s
+}
 
-func (r *Reserve) ballast() int64 {
-	info, err := os.Stat(r.file)
+// usage returns zero if the file system does not report it.
+func (r *Reserve) usage() usage {
+	u, err := r.measure(filepath.Dir(r.blocks.path))
 	if err != nil {
+		return usage{}
+	}
+	return u
+}
+
+// cover returns the bytes that the ballast holds in addition. If root has used its share of the file system, freed blocks
+// refill that share first. The ballast covers it, unless that would take more than three quarters of the reserve's size.
+func (r *Reserve) cover(u usage) int64 {
+	if r.rootOnly > r.size(u.total)/4*3 {
 		return 0
 	}
-	return info.Size()
+	return r.rootOnly
 }
 
-func (r *Reserve) growBallast(from, to int64) error {
-	f, err := os.OpenFile(r.file, os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
+// Limits returns a sentence for each way of filling the file system after which a removal may fail.
+func (r *Reserve) Limits() (limits []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refresh()
+	u := r.usage()
+	switch {
+	case u.total == 0:
+		return []string{"the file system does not report its size, so the node keeps no reserve"}
+	case r.blocks.hollow:
+		return []string{"the file system does not preallocate, so another program can take the whole reserve"}
 	}
-	defer f.Close()
-	if err = allocate(f, to); errors.Is(err, errors.ErrUnsupported) {
-		_, err = f.WriteAt(make([]byte, to-from), from)
+	if u.separateMetadata {
+		limits = append(limits, "btrfs needs room for metadata, which the reserve cannot hold against another program")
 	}
-	if err != nil {
-		return errors.Join(err, f.Truncate(from))
+	if r.cover(u) < r.rootOnly {
+		limits = append(limits, fmt.Sprintf("a root process can fill the %d MiB that the file system keeps for root, and freed blocks then go there; "+
+			"a reserve of %d MiB, or tune2fs -m 0, prevents that", r.rootOnly>>20, r.rootOnly/3*4>>20+1))
 	}
-	return nil
+	return limits
 }
 
-// Release shrinks the ballast file, which holds reserved disk space, and reports whether that freed
-// anything.
+// Release frees a spare inode if the file system has no other, or else shrinks the ballast file. It reports whether that
+// freed anything.
 func (r *Reserve) Release() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.space.Spare = min(r.space.Spare, r.ballast()-r.space.Reserve) // a write has found nothing else free
-	return reserve.Release(volume{r})
+	u := r.usage()
+	if u.noInodes && r.inodes.release() {
+		r.space.Spare = min(r.space.Spare, -1)
+		return true
+	}
+	r.space.Spare = min(r.space.Spare, r.blocks.Ballast()-r.cover(u)-r.space.Reserve) // a write has found nothing else free
+	return reserve.Release(volume{&r.blocks, u, 0})
 }
 
 // Wrap returns a wrapper of fs that handles a full disk: a call that fails for lack of space
 // releases some of the disk space that r has set aside, and is retried. fs must be on the same file
 // system as r's directory.
-func (r *Reserve) Wrap(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, volume{r}) }
+func (r *Reserve) Wrap(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, owner{r}) }
 
-// volume is the file system of a Reserve, as package reserve sees it.
-type volume struct{ *Reserve }
+// owner implements reserve.Owner.
+type owner struct{ *Reserve }
 
-func (v volume) Usage() (free, total int64) {
-	free, total, err := v.measure(filepath.Dir(v.file))
-	if err != nil {
-		return 0, 0
-	}
-	return free, total
+func (o owner) Wrote(bytes int) { o.written.Add(int64(bytes)) }
+
+// volume implements reserve.Volume. It hides the first cover bytes of the ballast.
+type volume struct {
+	blocks *ballast
+	usage  usage
+	cover  int64
 }
 
-func (v volume) Ballast() int64 { return v.ballast() }
+func (v volume) Usage() (free, total int64) { return v.usage.free, v.usage.total }
+
+func (v volume) Ballast() int64 { return v.blocks.Ballast() - v.cover }
 
 func (v volume) ResizeBallast(from, to int64) error {
-	if to < from {
-		return os.Truncate(v.file, to)
-	}
-	err := v.growBallast(from, to)
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return vfs.ErrNoSpace
-	}
-	return err
+	return v.blocks.ResizeBallast(from+v.cover, to+v.cover)
 }
-
-func (v volume) Wrote(bytes int) { v.written.Add(int64(bytes)) }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -17,15 +18,19 @@ type smallDisk struct {
 	vfs.FS
 	reserve    *Reserve
 	size, used int64
+	rootOnly   int64
+	noInodes   bool
 }
 
 func newSmallDisk(t *testing.T, size int64) *smallDisk {
 	d := &smallDisk{FS: crashfs.New().FS(), reserve: NewReserve(t.TempDir(), 0), size: size}
-	d.reserve.measure = func(string) (int64, int64, error) { return d.free(), size, nil }
+	d.reserve.measure = func(string) (usage, error) {
+		return usage{free: max(0, d.free()), total: size, rootOnly: d.rootOnly, noInodes: d.noInodes}, nil
+	}
 	return d
 }
 
-func (d *smallDisk) free() int64 { return d.size - d.used - d.reserve.ballast() }
+func (d *smallDisk) free() int64 { return d.size - d.used - d.reserve.blocks.Ballast() }
 
 func (d *smallDisk) space() replica.Space {
 	d.reserve.measured = time.Time{}
@@ -53,7 +58,7 @@ func (f smallFile) WriteAt(_ vfs.Label, p []byte, _ int64) (int, error) {
 func TestBallastOutlastsAnotherProgram(t *testing.T) {
 	d := newSmallDisk(t, 16<<20)
 	require.Equal(t, replica.Space{Spare: 14 << 20, Reserve: 2 << 20}, d.space())
-	require.EqualValues(t, 1<<20, d.reserve.ballast())
+	require.EqualValues(t, 1<<20, d.reserve.blocks.Ballast())
 	f, err := d.reserve.Wrap(d).Create("test", "file")
 	require.NoError(t, err)
 
@@ -69,7 +74,7 @@ func TestBallastOutlastsAnotherProgram(t *testing.T) {
 
 	d.used = 0
 	require.EqualValues(t, 14<<20, d.space().Spare)
-	require.EqualValues(t, 1<<20, d.reserve.ballast())
+	require.EqualValues(t, 1<<20, d.reserve.blocks.Ballast())
 }
 
 func TestWritesCountBeforeTheNextMeasurement(t *testing.T) {
@@ -86,5 +91,57 @@ func TestWritesCountBeforeTheNextMeasurement(t *testing.T) {
 func TestUnknownSizeIsNeverFull(t *testing.T) {
 	d := newSmallDisk(t, 0)
 	require.Greater(t, d.space().Spare, int64(1<<50))
-	require.Zero(t, d.reserve.ballast())
+	require.Zero(t, d.reserve.blocks.Ballast())
+}
+
+// A copy of the directory may have turned the ballast into a sparse file.
+func TestSparseBallastIsAllocatedAgain(t *testing.T) {
+	d := newSmallDisk(t, 16<<20)
+	require.NoError(t, os.WriteFile(d.reserve.blocks.path, nil, 0o600))
+	require.NoError(t, os.Truncate(d.reserve.blocks.path, 1<<20))
+	require.Zero(t, d.reserve.blocks.Ballast())
+	require.Empty(t, d.reserve.Limits())
+	require.EqualValues(t, 1<<20, d.reserve.blocks.Ballast())
+}
+
+func TestBallastCoversASmallShareOfRoot(t *testing.T) {
+	d := newSmallDisk(t, 16<<20)
+	d.rootOnly = 1 << 20
+	require.Empty(t, d.reserve.Limits())
+	require.EqualValues(t, 13<<20, d.space().Spare)
+	f, err := d.reserve.Wrap(d).Create("test", "file")
+	require.NoError(t, err)
+
+	d.used, d.rootOnly = d.used+d.free()+d.rootOnly, 0
+	_, err = f.WriteAt("test", make([]byte, 1<<20), 0)
+	require.NoError(t, err)
+}
+
+func TestLargeShareOfRootIsALimit(t *testing.T) {
+	d := newSmallDisk(t, 16<<20)
+	d.rootOnly = 3 << 20
+	limits := d.reserve.Limits()
+	require.Len(t, limits, 1)
+	require.Contains(t, limits[0], "the 3 MiB that the file system keeps for root")
+	require.Contains(t, limits[0], "a reserve of 5 MiB")
+	require.EqualValues(t, 1<<20, d.reserve.blocks.Ballast())
+}
+
+func TestInodesAreReleasedBeforeBlocks(t *testing.T) {
+	d := newSmallDisk(t, 16<<20)
+	spare := func() int {
+		files, err := os.ReadDir(d.reserve.inodes.dir)
+		require.NoError(t, err)
+		return len(files)
+	}
+	d.space()
+	d.noInodes = true
+	require.True(t, d.reserve.Release())
+	require.Negative(t, d.reserve.space.Spare)
+	require.Equal(t, spareInodes-1, spare())
+	require.EqualValues(t, 1<<20, d.reserve.blocks.Ballast())
+
+	d.noInodes = false
+	require.Positive(t, d.space().Spare)
+	require.Equal(t, spareInodes, spare())
 }

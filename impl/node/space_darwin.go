@@ -6,10 +6,10 @@ import (
 	"syscall"
 )
 
-func freeSpace(dir string) (free, total int64, err error) {
+func measureUsage(dir string) (usage, error) {
 	var s syscall.Statfs_t
-	err = syscall.Statfs(dir, &s)
-	return int64(s.Bavail) * int64(s.Bsize), int64(s.Blocks) * int64(s.Bsize), err
+	err := syscall.Statfs(dir, &s)
+	return usage{free: int64(s.Bavail) * int64(s.Bsize), total: int64(s.Blocks) * int64(s.Bsize), noInodes: s.Files > 0 && s.Ffree == 0}, err
 }
 
-func allocate(*os.File, int64) error { return errors.ErrUnsupported }
+func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }

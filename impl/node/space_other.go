@@ -7,6 +7,6 @@ import (
 	"os"
 )
 
-func freeSpace(string) (free, total int64, err error) { return 0, 0, errors.ErrUnsupported }
+func measureUsage(string) (usage, error) { return usage{}, errors.ErrUnsupported }
 
-func allocate(*os.File, int64) error { return errors.ErrUnsupported }
+func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }

@@ -18,9 +18,10 @@ const (
 	maxDefaultBytes = 256 << 20
 	// The ballast takes half of the reserve, and at most maxBallast.
 	maxBallast = 8 << 20
-	// One failed write releases an eighth of the ballast, within these limits. Another program may take what the
-	// write leaves of that.
-	minStep, maxStep = 512, 256 << 10
+	// MaxStep is the most that one failed write releases. It releases an eighth of a smaller ballast, and at least
+	// minStep. Another program may take what the write leaves of that.
+	MaxStep = 256 << 10
+	minStep = 512
 )
 
 // Volume is a file system with a ballast.
@@ -57,6 +58,6 @@ func Measure(v Volume, size func(total int64) int64) replica.Space {
 // Release shrinks the ballast of v, and reports whether that freed anything.
 func Release(v Volume) bool {
 	ballast := v.Ballast()
-	step := min(max(ballast/8, minStep), maxStep)
+	step := min(max(ballast/8, minStep), MaxStep)
 	return ballast > 0 && v.ResizeBallast(ballast, max(0, ballast-step)) == nil
 }

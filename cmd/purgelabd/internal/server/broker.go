@@ -23,7 +23,7 @@
 //	lock
 //	node                      the node record
 //	node-stamp                the stamp, if the messages are in a store
-//	reserve                   space for a full disk; see node.Reserve
+//	reserve, reserve-inodes/  space for a full disk; see node.Reserve
 //	overflow/                 commits that wait for room in a full store
 //	meta/                     the metadata replica
 //	partitions/<n>/p<n>/      the replica of partition n; p<n>-i<k> in incarnation k
@@ -166,6 +166,9 @@ func (b *Broker) load() (err error) {
 		if err := durable.Mkdir(b.disk, "broker", dir); err != nil {
 			return err
 		}
+	}
+	for _, limit := range b.reserve.Limits() {
+		b.log.Warn("a purge may fail on a full disk", "reason", limit)
 	}
 	if err := b.findUnsupervised(); err != nil {
 		return err
