@@ -45,6 +45,8 @@ func TestDeletionFreesAFollowerThatLags(t *testing.T) {
 	keep(35)
 	await(t, "the advice in the status", func() bool { return local().NoRoom != "" })
 	require.Contains(t, local().NoRoom, "give the node more disk space")
+	status := c.Nodes[2].Broker.Status()
+	require.ErrorContains(t, status.CheckReplicas(), "catching-up")
 
 	keep(10)
 	await(t, "the retained messages", func() bool {

@@ -14,7 +14,8 @@ const (
 	Starting = "starting"
 	// Joining means that the replica has lost its data, and does not count towards a quorum yet.
 	Joining = "joining"
-	// CatchingUp means that the replica votes, but has not reached the leader since it was opened.
+	// CatchingUp means that the replica votes, but has not reached the leader since it was opened, or since it
+	// had no room for its messages.
 	CatchingUp = "catching-up"
 	// Serving is the normal state.
 	Serving = "serving"

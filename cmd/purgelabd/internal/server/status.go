@@ -210,6 +210,9 @@ func (p *partition) stateOf(v *replica.View) string {
 		return Copying
 	case v.Joining:
 		return Joining
+	case v.AwaitsRoom || v.Discarded && !v.Serving:
+		p.founding, p.catchUp = false, catchUp{} // it has to reach the leader again
+		return CatchingUp
 	case v.Serving && (p.founding || p.catchUp.reached(v)):
 		return Serving
 	case v.Serving:
