@@ -57,7 +57,6 @@ func (c *Cluster) initAudit() {
 	if c.o.Audit == nil {
 		return
 	}
-	c.outcomes = map[command][]meta.Result{}
 	c.admin.scheduleCommand()
 	c.operator.scheduleRepair()
 }
@@ -81,11 +80,13 @@ func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Re
 // planeExecuted is called for each command that a metadata replica applies, also during a boot. It
 // passes the command to the auditor and records the outcome.
 func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
-	c.o.PlaneAudit.PlaneExecuted(c.now/Millisecond, id, n, r, reply, s)
-	if c.o.Audit == nil || reply.Code != op.OK || len(reply.Results) == 0 {
+	if c.o.PlaneAudit != nil {
+		c.o.PlaneAudit.PlaneExecuted(c.now/Millisecond, id, n, r, reply, s)
+	}
+	if reply.Code != op.OK || len(reply.Results) == 0 {
 		return
 	}
-	if r.Kind == meta.CreateTopic && r.Name == topicName {
+	if c.o.Audit != nil && r.Kind == meta.CreateTopic && r.Name == topicName {
 		c.shards.topicCreated(reply.Results, s)
 	}
 	key := command{r.Session, r.Sequence}
@@ -93,6 +94,9 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 		return
 	}
 	c.outcomes[key] = c.shards.byIndex(reply.Results)
+	if c.o.Audit == nil {
+		return
+	}
 	if r.Kind == meta.DeleteTopic {
 		c.admin.isolateLeader(id)
 	}

@@ -42,10 +42,8 @@ type metaReply struct {
 // bootMetaConfig returns the configuration of a metadata replica that is booting.
 func (c *Cluster) bootMetaConfig(m *machine) meta.Config {
 	cfg := c.metaConfig(m)
-	if c.o.PlaneAudit != nil {
-		cfg.Executed = func(n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
-			c.planeExecuted(m.ID, n, r, reply, s)
-		}
+	cfg.Executed = func(n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
+		c.planeExecuted(m.ID, n, r, reply, s)
 	}
 	return cfg
 }
@@ -138,18 +136,7 @@ func (c *Cluster) metaWork(id int, epoch uint32) {
 // returns the generation that the metadata plane assigned to the purge, or 0 if it assigned none.
 // Call it at the end of a run, once the replicas have converged.
 func (c *Cluster) Granted(call *Call) op.Generation {
-	if c.o.Audit != nil { // the plane may have evicted the session
-		return c.shards.resultOf(c.outcomes[command{call.MetaSession, call.MetaSequence}], call.Request.Partition).Generation
-	}
-	leader := c.MetaLeader()
-	if leader == 0 || call.MetaSession == 0 {
-		return 0
-	}
-	reply, ok := c.machines[leader].meta.plane.State().Outcome(call.MetaSession, call.MetaSequence)
-	if !ok {
-		return 0
-	}
-	return c.shards.resultOf(reply.Results, call.Request.Partition).Generation
+	return c.shards.resultOf(c.outcomes[command{call.MetaSession, call.MetaSequence}], call.Request.Partition).Generation
 }
 
 // metaObstacle returns nil if all metadata replicas have caught up and no command is in flight.

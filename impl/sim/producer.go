@@ -34,8 +34,8 @@ type producer struct {
 const (
 	// maxAbandoned bounds the unknown outcomes that batches add to a history.
 	maxAbandoned = 3
-	// neverEvicts is the size of a session table that no run fills.
-	neverEvicts = 1 << 16
+	// RoomySessions is the size from which a session table keeps a producer for longer than any copy of its batches lives.
+	RoomySessions = 256
 	// maxBatchSkew bounds the difference between a batch's timestamp and the time, in milliseconds.
 	maxBatchSkew = 100
 	// deliveryTimeout is how long a producer sends a batch, in milliseconds.
@@ -55,7 +55,7 @@ func (o *Options) retention() replica.ProducerRetention {
 // mayRepeat reports whether delivering the Kafka batch r now could append it twice. That can happen if its
 // delivery timeout has passed, so that a replica may have forgotten the producer, and would accept r as a first batch.
 func (o *Options) mayRepeat(r *op.Request, now int64) bool {
-	if !ofProducer(r) || r.Batch.Sequence != 0 && !r.Batch.Resume || o.Sessions >= neverEvicts {
+	if !ofProducer(r) || r.Batch.Sequence != 0 && !r.Batch.Resume || o.Sessions >= RoomySessions {
 		return false
 	}
 	earliestCreation := int64(r.Batch.Timestamp) - maxBatchSkew

@@ -341,7 +341,6 @@ func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
 	require.Len(t, scope.Calls.Trials, 3)
 	exceptions := strings.Join(scope.Calls.Exceptions(), "\n")
 	require.NotContains(t, exceptions, "not tried")
-	require.Contains(t, exceptions, "left out: whether a new topic is durable")
 }
 
 // BenchmarkCrashStates counts the crash states per second that a search decides on the linked NATS. Shrinking is

@@ -138,7 +138,7 @@ func serveFiles(addr, dir, quirks string) {
 
 func (s *fileServer) recover() {
 	stopOn(os.MkdirAll(filepath.Join(s.dir, "bookmarks"), 0o755))
-	stopOn(errors.Join(s.sync("."), s.sync("bookmarks")))
+	stopOn(errors.Join(s.sync(".."), s.sync("."), s.sync("bookmarks")))
 	if _, err := os.Stat(filepath.Join(s.dir, "log.tmp")); err == nil && s.quirk == refusesDamage {
 		panic("log.tmp is left over")
 	}

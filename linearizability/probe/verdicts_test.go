@@ -161,7 +161,11 @@ func TestAllowancesCannotBeAbused(t *testing.T) {
 	require.ElementsMatch(t, contract.OptionNames(), slices.Collect(maps.Keys(allowanceCases)))
 	var cases []mockCase
 	for name, c := range allowanceCases {
-		cases = append(cases, mockCase{c.profile(name), c.use, passes}, mockCase{c.profile(), c.use, fails})
+		without := fails
+		if name == "lagging-consumers" { // the contract nats includes it
+			without = passes
+		}
+		cases = append(cases, mockCase{c.profile(name), c.use, passes}, mockCase{c.profile(), c.use, without})
 		for _, quirks := range c.abuses {
 			cases = append(cases, mockCase{c.profile(name), quirks, fails})
 		}

@@ -79,7 +79,7 @@ func (p *parameter) values(s *Settings, earlier tuning) []int {
 //	extreme-timeouts  1: half of the random election timeouts are the shortest or the longest possible
 //	rot-at-rest       how often any bit of any file flips, on a machine that has shut down or been idle for a second
 //	plane-heartbeat   the metadata plane's heartbeat in ticks, a quarter of its election timeout (10)
-//	plane-compact-ops the ops between two compactions of the metadata plane's journal (1,000); none with agreed-floors
+//	plane-compact-ops the ops between two compactions of the metadata plane's journal (200); none with agreed-floors
 //	think-ms          the longest pause of a client between two requests (30)
 //	fill-first        1: before most purges, clients make sure that there are messages and a bookmark
 //	purge-weight      a factor on the frequency of purges (1)
@@ -114,7 +114,7 @@ var parameters = []parameter{
 	{"clock-skew-ms", 1, 86_400_000, []int{0, 30, 2000, 3_600_000}},
 	{"clock-drift", 1, 50, []int{0, 0, 5, 30}},
 	{"election-ticks", 10, 150, []int{0, 0, 10, 15}},
-	{"sessions", 1, sessionTable, []int{0, 0, 0, 3, 5, 8}},
+	{"sessions", 1, 1 << 16, []int{0, 0, 0, 3, 5, 8}},
 	{"checkpoint-ops", 1, 1_000_000, []int{0, 0, 0, 1, 1000}},
 	{"segment-bytes", 64, 1 << 30, []int{0, 0, 0, 128, 1 << 16}},
 	{"journal-bytes", 256, 1 << 24, []int{0, 0, 0, 256}},
@@ -150,7 +150,7 @@ var parameters = []parameter{
 	{"producers", 1, 100, []int{0, 30, 70, 100}},
 	{"stray-requests", 1, 100, []int{0, 5, 15, 30}},
 	{"topic-commands", 1, 1, []int{0, 1, 1}},
-	{"plane-sessions", 1, sessionTable, []int{0, 0, 2, 4, 8}},
+	{"plane-sessions", 1, 1 << 16, []int{0, 0, 2, 4, 8}},
 	{"plane-commands", 1, 10_000, []int{0, 0, 50, 150}},
 	{"repairs", 1, 100, []int{0, 0, 0, 1, 3}},
 	{"recovery-seals", 1, 100, []int{0}},

@@ -138,6 +138,7 @@ func TestRepliesAroundDeletionsArePlaced(t *testing.T) {
 	suite.Integration(t)
 	t.Parallel()
 	c, count := find(t, "kafka"), 4*seeds.Count()
+	c.TimeUnit = "ms"
 	var passed, failed uint64
 	for seed := range count {
 		r := rand.New(rand.NewPCG(seed, 0))

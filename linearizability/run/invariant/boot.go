@@ -180,13 +180,7 @@ func (c *Checker) checkBookmarkEra(p *reference, id int, v *replica.View, bookma
 
 // checkBookmarks compares a replica's stored consumer offsets with those expected after log entry n.
 func (c *Checker) checkBookmarks(p *reference, id int, n op.Number, got []engine.BookmarkEntry) {
-	since := op.Number(0)
-	for _, u := range p.purges {
-		if u.op <= n {
-			since = max(since, u.op)
-		}
-	}
-	here := 0
+	since, here := p.lastPurge(n), 0
 	for _, b := range got {
 		m, ok := last(p.keys[b.Key], n)
 		switch {

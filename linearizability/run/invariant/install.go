@@ -108,7 +108,7 @@ func (p *reference) inherit(old *reference, n op.Number) {
 	}
 	for _, u := range old.purges {
 		if u.op <= n {
-			p.purges = append(p.purges, u)
+			p.addPurge(u)
 		}
 	}
 	for who := range old.stores {

@@ -34,6 +34,7 @@
 package invariant
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,20 +86,21 @@ type reference struct {
 	before      *reference
 	// aside is the reference log of an intermediate incarnation that never started. Its
 	// replicas may have produced the state from which this one continues.
-	aside     *reference
-	agreed    *op.Position
-	forced    bool       // the next incarnation may lack any data
-	ops       []opRecord // by op number
-	committed op.Number
-	leaders   map[uint64]int // term -> replica that led in it
-	proposed  map[proposal]op.Number
-	purges    []purge // applied, ascending
-	keys      map[op.Key][]bookmarkChange
-	replicas  []replicaState // by id
-	clients   clientView
-	stores    storeLog
-	sessions  map[op.Session][]sessionUse // oldest first
-	digests   map[op.Number]*digest
+	aside      *reference
+	agreed     *op.Position
+	forced     bool       // the next incarnation may lack any data
+	ops        []opRecord // by op number
+	committed  op.Number
+	leaders    map[uint64]int // term -> replica that led in it
+	proposed   map[proposal]op.Number
+	purges     []purge                     // applied, ascending
+	boundaries map[op.Generation]op.Number // the op of each of those
+	keys       map[op.Key][]bookmarkChange
+	replicas   []replicaState // by id
+	clients    clientView
+	stores     storeLog
+	sessions   map[op.Session][]sessionUse // oldest first
+	digests    map[op.Number]*digest
 	// With an Audit: the session table, and the highest intent that a replica has settled.
 	table   tableModel
 	settled op.Generation
@@ -238,10 +240,23 @@ func (p *reference) opRecord(n op.Number) *opRecord {
 
 // boundary returns the log index of the purge that began generation g, or 0 if it is unknown.
 func (p *reference) boundary(g op.Generation) op.Number {
-	for _, u := range p.purges {
-		if u.gen == g {
-			return u.op
-		}
+	return p.boundaries[g]
+}
+
+// lastPurge returns the op of the last purge up to op n, or 0.
+func (p *reference) lastPurge(n op.Number) op.Number {
+	if after, _ := slices.BinarySearchFunc(p.purges, n+1, purge.compare); after > 0 {
+		return p.purges[after-1].op
 	}
 	return 0
+}
+
+func (u purge) compare(n op.Number) int { return cmp.Compare(u.op, n) }
+
+func (p *reference) addPurge(u purge) {
+	if p.boundaries == nil {
+		p.boundaries = map[op.Generation]op.Number{}
+	}
+	at, _ := slices.BinarySearchFunc(p.purges, u.op, purge.compare)
+	p.purges, p.boundaries[u.gen] = slices.Insert(p.purges, at, u), u.op
 }

@@ -204,7 +204,7 @@ func (c *Checker) recordEffect(p *reference, n op.Number, did effect) {
 		if p.boundary(did.gen) != 0 {
 			return // already recorded at a restart
 		}
-		p.purges = append(p.purges, purge{did.gen, n})
+		p.addPurge(purge{did.gen, n})
 	}
 }
 

@@ -1,7 +1,6 @@
 package invariant
 
 import (
-	"maps"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -175,7 +174,14 @@ func (t *sessionTable) mayEvict(u sessionUse) bool { return u.after+1 < t.oldest
 // entries up to applied.
 func (c *Checker) sessionsKept(p *reference, id int, m inspectable, applied op.Number) {
 	t := readSessions(m)
-	for _, s := range slices.Sorted(maps.Keys(p.sessions)) {
+	var kept []op.Session             // a long run has evicted most
+	for s, uses := range p.sessions { //purgelab:unordered they are sorted below
+		if _, present := t.last[s]; present || !t.mayEvict(uses[len(uses)-1]) {
+			kept = append(kept, s)
+		}
+	}
+	slices.Sort(kept)
+	for _, s := range kept {
 		uses := p.sessions[s]
 		for len(uses) > 0 && uses[len(uses)-1].by > applied {
 			uses = uses[:len(uses)-1]

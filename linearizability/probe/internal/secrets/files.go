@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"purgelab/internal/output"
 )
 
 // logExtension marks the files in a directory of logs that other programs have written.
@@ -38,21 +40,16 @@ func (f Filter) rewrite(name string) error {
 		return err
 	}
 	defer old.Close()
-	if err := os.Remove(name); err != nil {
-		return err
-	}
-	clean, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	in, out := bufio.NewReader(old), bufio.NewWriter(clean)
-	for err == nil {
-		var line string
-		line, err = in.ReadString('\n')
-		_, _ = f.Foreign.WriteString(out, line) // Flush returns the error
-	}
-	if err == io.EOF {
-		err = nil
-	}
-	return errors.Join(err, out.Flush(), clean.Close())
+	return output.Write(name, output.Claimed, func(clean io.Writer) error {
+		in, out := bufio.NewReader(old), bufio.NewWriter(clean)
+		for {
+			line, err := in.ReadString('\n')
+			_, _ = f.Foreign.WriteString(out, line) // Flush returns the error
+			if err == io.EOF {
+				return out.Flush()
+			} else if err != nil {
+				return err
+			}
+		}
+	})
 }

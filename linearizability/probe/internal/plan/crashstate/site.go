@@ -121,9 +121,6 @@ func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site)
 		harming := first
 		harming.harmsDisk, harming.failsCalls = true, p.asked(fault.ErrorCall)
 		sites = append(sites, &harming)
-		if !p.Store {
-			p.leaveOut("whether a new topic is durable, because the probe syncs the disks before a script begins")
-		}
 	}
 	if p.asked(fault.KillCall) {
 		sites = append(sites, &first)
