@@ -58,8 +58,16 @@ func (b *mockBroker) Connect(context.Context, int) (adapter.Client, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.connections++
+	if b.profile.ReportsLag {
+		return promptClient{mockClient{b, b.connections}}, nil
+	}
 	return mockClient{b, b.connections}, nil
 }
+
+// promptClient reports, as that of NATS does, whether the consumers have caught up. They always have.
+type promptClient struct{ mockClient }
+
+func (promptClient) CaughtUp(context.Context) (bool, error) { return true, nil }
 
 func (c mockClient) Do(_ context.Context, o *operation.Op) (operation.Answer, error) {
 	c.mu.Lock()

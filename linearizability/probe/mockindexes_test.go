@@ -15,7 +15,9 @@ func mockTime(at int64) *op.Timestamp { return new(op.Timestamp(1000 + 10*at)) }
 
 // indexedProfile describes a stream that answers every question and takes every request.
 func indexedProfile() adapter.Profile {
-	return withFeatures(subjectProfile(), operation.FeaturePollFirst, operation.FeaturePollLast, operation.FeaturePollTimestamp,
+	p := subjectProfile()
+	p.ReportsLag = true
+	return withFeatures(p, operation.FeaturePollFirst, operation.FeaturePollLast, operation.FeaturePollTimestamp,
 		operation.FeatureNewConsumers, operation.FeatureCount, operation.FeatureCountPending, operation.FeatureDeleteMessage,
 		operation.FeatureEraseMessage, operation.FeatureRollup, operation.FeatureCreateTopic)
 }

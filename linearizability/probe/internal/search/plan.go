@@ -56,6 +56,7 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		measured.Steps = append(measured.Steps, script.Step{Verb: script.CheckSpace, Delay: root.MaxFreeDelay})
 		e.scripts.require("a purge that frees disk space", measured)
 	}
+	e.scripts.early = len(e.scripts.extra)
 	if slices.Contains(o.Faults, fault.Power) || slices.Contains(o.Faults, fault.PowerCall) {
 		e.requireDurableCreation()
 	}

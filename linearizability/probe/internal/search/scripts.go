@@ -22,13 +22,15 @@ type source interface {
 	Scopes() []Scope
 }
 
-// scripts hands out some further required scripts, each alone, before those of its source.
+// scripts hands out some further required scripts, each alone, beside those of its source.
 type scripts struct {
 	source
 	extra  []*exhaustive.Case
 	issued int
 	// names describes each extra script, and is empty once that is decided.
 	names []string
+	// early counts the extra scripts that run first. The others follow the required ones of source.
+	early int
 	// onlyRequired drops the other scripts; see OnlyRequired.
 	onlyRequired bool
 }
@@ -39,7 +41,7 @@ func (s *scripts) require(name string, steps *script.Script) {
 
 func (s *scripts) Next() []*exhaustive.Case {
 	switch {
-	case s.issued < len(s.extra):
+	case s.issued < len(s.extra) && (s.issued < s.early || !s.source.RequiredLeft()):
 		s.issued++
 		return s.extra[s.issued-1 : s.issued]
 	case !s.onlyRequired:
