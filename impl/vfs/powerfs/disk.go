@@ -131,6 +131,9 @@ func BetweenMounts(f func() error) error {
 // Start implements Volume. The disk serves the sync and syncfs calls of the program and its descendants. Unless this process
 // runs as root, they cannot gain privileges, as through sudo.
 func (d *Disk) Start(cmd *exec.Cmd) error {
+	if d.starter == nil { // Restore has put the files into a plain directory
+		return BetweenMounts(cmd.Start)
+	}
 	return BetweenMounts(func() error { return d.starter.start(cmd) })
 }
 

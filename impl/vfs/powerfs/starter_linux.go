@@ -89,12 +89,7 @@ func (s *starter) run(f func() error) error {
 	return <-result
 }
 
-func (s *starter) start(cmd *exec.Cmd) error {
-	if s == nil {
-		return errors.New("the disk is not mounted")
-	}
-	return s.run(cmd.Start)
-}
+func (s *starter) start(cmd *exec.Cmd) error { return s.run(cmd.Start) }
 
 // architectures has seccomp's name for each value of GOARCH.
 var architectures = map[string]uint32{
