@@ -15,7 +15,7 @@ import (
 
 // These are the places of fields in a batch, and the bits of its attributes.
 const (
-	lengthAt, afterLength, magicAt, afterChecksum = 8, 12, 16, 21
+	lengthAt, afterLength, magicAt, afterChecksum, lastDeltaAt, afterLastDelta = 8, 12, 16, 21, 23, 27
 
 	codecBits, appendTimeBit, transactionalBit, controlBit = 0x07, 0x08, 0x10, 0x20
 )
@@ -107,6 +107,18 @@ func (r *Recorder) decodeBatches(src []byte) (batches, error) {
 	}
 	all.truncated = len(src) > 0
 	return all, nil
+}
+
+// offsetAfter returns batches.next without decoding the records.
+func offsetAfter(src []byte) (next int64) {
+	for len(src) >= afterLastDelta {
+		size := afterLength + int64(binary.BigEndian.Uint32(src[lengthAt:]))
+		if size > int64(len(src)) || src[magicAt] != 2 {
+			break
+		}
+		next, src = int64(binary.BigEndian.Uint64(src))+int64(binary.BigEndian.Uint32(src[lastDeltaAt:]))+1, src[size:]
+	}
+	return next
 }
 
 func (all *batches) add(batch *kmsg.RecordBatch, decompressor kgo.Decompressor) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,8 +39,43 @@ func (c *connection) hold(ctx context.Context, key kmsg.Key, req kmsg.Request) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.options.Patience)
 	defer cancel()
-	_ = c.newReader(began, false).read(ctx, targets)
+	f := c.newReader(targets, began, false)
+	if key != kmsg.OffsetCommit {
+		_ = f.read(ctx)
+		return began
+	}
+	ctx, cancel = context.WithTimeout(ctx, commitHoldMicros*time.Microsecond)
+	defer cancel()
+	_ = f.attempt(ctx)
+	now := c.lock()
+	c.commitsHeld += now - began
+	c.mu.Unlock()
 	return began
+}
+
+// A commit replaces the previous one, which a pass then does not need. The recorder reads that first, as long as all
+// clients together have waited no more than commitHoldMicros, and one part in commitHoldShare of the recording.
+const commitHoldMicros, commitHoldShare = 1_000_000, 20
+
+// replacedCommits returns the unread commits that a request replaces.
+func (r *Recorder) replacedCommits(req *kmsg.OffsetCommitRequest) (all []target) {
+	if r.commitsHeld > commitHoldMicros+r.now/commitHoldShare {
+		return nil
+	}
+	for _, named := range req.Topics {
+		t := r.topicOf(named.Topic, named.TopicID)
+		for i := 0; t != nil && i < len(named.Partitions); i++ {
+			p := t.partitions[named.Partitions[i].Partition]
+			if p == nil || len(p.committedGroups(req.Group)) == 0 {
+				continue
+			}
+			// A reply to its last request has come, and no marker can be missing.
+			if c := p.commits[req.Group]; c.readAt < c.usedAt && c.sentAt < c.usedAt && !c.transactional && c.usedAt > t.deletedAt {
+				all = append(all, target{p, 0, []string{req.Group}})
+			}
+		}
+	}
+	return all
 }
 
 // accessKeys are the requests that may take the recorder's own access away. It does not decode them.
@@ -47,7 +83,7 @@ var accessKeys = []kmsg.Key{kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRA
 
 func removesEvidence(key kmsg.Key) bool {
 	switch key {
-	case kmsg.DeleteRecords, kmsg.DeleteTopics, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs:
+	case kmsg.DeleteRecords, kmsg.DeleteTopics, kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs:
 		return true
 	}
 	return slices.Contains(accessKeys, key)
@@ -77,6 +113,8 @@ func (r *Recorder) targetsOf(req kmsg.Request) (all []target) {
 				}
 			}
 		}
+	case *kmsg.OffsetCommitRequest:
+		return r.replacedCommits(req)
 	case *kmsg.DeleteGroupsRequest:
 		for _, group := range req.Groups {
 			for _, p := range r.groups[group] {

@@ -23,7 +23,8 @@ func alterRequest(topic, name, value string) *kmsg.IncrementalAlterConfigsReques
 
 // removalOfEvidence is a request that would hide the loss of the records of a topic, or of the commit of its group.
 type removalOfEvidence struct {
-	name     string
+	name string
+	// request is nil for another commit.
 	request  func(topic string) kmsg.Request
 	ofCommit bool
 	// onlyKafka is set if the mock lacks the request.
@@ -36,6 +37,7 @@ var removalsOfEvidence = []removalOfEvidence{
 	{name: "some-records", request: func(topic string) kmsg.Request { return deleteRecordsRequest(topic, 2) }},
 	{name: "limit", request: func(topic string) kmsg.Request { return alterRequest(topic, "retention.bytes", "0") }},
 	{name: "topic-of-commit", request: func(topic string) kmsg.Request { return deleteRequest(topic) }, ofCommit: true},
+	{name: "next-commit", ofCommit: true},
 	{name: "group", request: func(topic string) kmsg.Request { return &kmsg.DeleteGroupsRequest{Groups: []string{topic}} }, ofCommit: true, onlyKafka: true},
 	{name: "commit", ofCommit: true, onlyKafka: true, request: func(topic string) kmsg.Request {
 		return &kmsg.OffsetDeleteRequest{Group: topic, Topics: []kmsg.OffsetDeleteRequestTopic{{Topic: topic, Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)}}}
@@ -64,7 +66,11 @@ func (c removalOfEvidence) record(t *testing.T, broker string, loses bool) outco
 	} else if loses {
 		send(behind, deleteRecordsRequest(topic, 1))
 	}
-	send(recorded, c.request(topic))
+	if c.request == nil {
+		commit(recorded, 3)
+	} else {
+		send(recorded, c.request(topic))
+	}
 	recorded.Close()
 	return finish(t, r)
 }
@@ -78,7 +84,9 @@ func recordRemovalsOfEvidence(t *testing.T, broker func(*testing.T) string, isKa
 			c.record(t, broker(t), true).requireFail(t, either(c.ofCommit, "lost append", "bookmark rewound"))
 			o := c.record(t, broker(t), false)
 			o.requirePass(t)
-			require.Equal(t, &contract.Account{Records: contract.Tally{Acknowledged: 3, ReadBack: 3}, Commits: contract.Tally{Acknowledged: 1, ReadBack: 1}}, o.Account)
+			commits := either(c.request == nil, 1, 2)
+			require.Equal(t, contract.Tally{Acknowledged: 3, ReadBack: 3}, o.Account.Records)
+			require.Equal(t, contract.Tally{Acknowledged: commits, ReadBack: commits}, o.Account.Commits)
 		})
 	}
 }

@@ -71,8 +71,8 @@ func fetchRequest(topic string, offsets ...int64) *kmsg.FetchRequest {
 }
 
 func listOffsetsRequest(name string, index int32, timestamp int64) *kmsg.ListOffsetsRequest {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.Version, req.Topics = 6, []kmsg.ListOffsetsRequestTopic{offsetQuery(&partition{topic: &topic{name: name}, index: index}, timestamp)}
+	req := offsetsQuery([]*query{{partition: &partition{topic: &topic{name: name}, index: index}, asked: timestamp}})
+	req.Version = 6
 	return req
 }
 
@@ -86,11 +86,11 @@ func deleteRecordsRequest(topic string, offsets ...int64) *kmsg.DeleteRecordsReq
 }
 
 func createRequest(topic string, partitions int32) *kmsg.CreateTopicsRequest {
-	return &kmsg.CreateTopicsRequest{Version: 5, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: partitions, ReplicationFactor: 1}}}
+	return &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: partitions, ReplicationFactor: 1}}}
 }
 
 func deleteRequest(topic string) *kmsg.DeleteTopicsRequest {
-	return &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{topic}}
+	return &kmsg.DeleteTopicsRequest{Version: 4, TimeoutMillis: 10_000, TopicNames: []string{topic}}
 }
 
 func commitRequest(topic string, partition int32, offset int64) *kmsg.OffsetCommitRequest {

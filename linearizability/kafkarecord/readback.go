@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/internal/excerpt"
 )
@@ -29,18 +27,40 @@ type reader struct {
 	patience time.Duration
 	// progressAt is the last time at which a partition, a commit or some records were read.
 	progressAt time.Time
-	// next holds the offset at which the reading of a partition continues.
-	next map[*partition]int64
-	// done holds the partitions and the commits that have been read.
-	done map[address]bool
+	// logs and commits hold what has yet to be read.
+	logs    []*logRead
+	commits []*commitRead
 }
 
-func (r *Recorder) newReader(since int64, final bool) *reader {
-	f := &reader{Recorder: r, since: since, final: final, patience: r.options.Patience, progressAt: time.Now(), next: map[*partition]int64{}, done: map[address]bool{}}
+// commitRead is a commit that a reader must read. Its query has the error of the current attempt.
+type commitRead struct {
+	query
+	group string
+}
+
+func (r *Recorder) newReader(targets []target, since int64, final bool) *reader {
+	f := &reader{Recorder: r, since: since, final: final, patience: r.options.Patience, progressAt: time.Now()}
 	if !final {
 		f.patience /= 2
 	}
+	for _, t := range targets {
+		if t.upTo > 0 {
+			f.logs = append(f.logs, &logRead{query: query{partition: t.partition}, upTo: t.upTo})
+		}
+		for _, group := range t.groups {
+			f.commits = append(f.commits, &commitRead{query{partition: t.partition}, group})
+		}
+	}
+	// A request may name a partition twice.
+	slices.SortFunc(f.logs, func(a, b *logRead) int { return cmp.Or(a.compare(b.partition), cmp.Compare(b.upTo, a.upTo)) })
+	slices.SortFunc(f.commits, func(a, b *commitRead) int { return cmp.Or(cmp.Compare(a.group, b.group), a.compare(b.partition)) })
+	f.logs = slices.CompactFunc(f.logs, func(a, b *logRead) bool { return a.partition == b.partition })
+	f.commits = slices.CompactFunc(f.commits, func(a, b *commitRead) bool { return *a == *b })
 	return f
+}
+
+func (p *partition) compare(other *partition) int {
+	return cmp.Or(cmp.Compare(p.topic.name, other.topic.name), cmp.Compare(p.index, other.index))
 }
 
 // finalRead reads every partition and commit that the history has.
@@ -58,27 +78,27 @@ func (r *Recorder) finalRead(ctx context.Context) error {
 	if len(targets) == 0 {
 		return nil
 	}
-	err := r.newReader(now, true).read(ctx, targets)
+	err := r.newReader(targets, now, true).read(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.brokerErred = r.brokerErred || errors.Is(err, kerr.UnknownTopicOrPartition)
 	return err
 }
 
-func (f *reader) read(ctx context.Context, targets []target) error {
-	var topics []*topic
-	for _, t := range targets {
-		if t.upTo > 0 {
-			topics = append(topics, t.topic)
-		}
+// topics returns those of the logs that have yet to be read.
+func (f *reader) topics() (all []*topic) {
+	for _, l := range f.logs {
+		all = append(all, l.topic)
 	}
-	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
-	topics = slices.Compact(topics)
+	return slices.Compact(all)
+}
+
+func (f *reader) read(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, f.patience)
-	f.describeSettings(limited, topics)
+	f.describeSettings(limited, f.topics())
 	cancel()
 	for attempt := 1; ; attempt++ {
-		err := f.attempt(ctx, topics, targets)
+		err := f.attempt(ctx)
 		switch {
 		case err == nil:
 			return nil
@@ -97,48 +117,32 @@ func (f *reader) read(ctx context.Context, targets []target) error {
 
 var errNoMetadata = errors.New("no broker answers the recorder's own requests, so they are down or require a login (PURGELAB_USER and PURGELAB_PASSWORD)")
 
-// attempt tries once to read everything that is not done, and returns the first error.
-func (f *reader) attempt(ctx context.Context, topics []*topic, targets []target) (err error) {
-	var listed map[string]kmsg.MetadataResponseTopic
-	if len(topics) > 0 {
+// attempt tries once to read everything that is left, and returns the first error.
+func (f *reader) attempt(ctx context.Context) error {
+	if len(f.logs) > 0 {
 		limited, cancel := context.WithTimeout(ctx, f.patience)
 		defer cancel()
-		if listed, err = f.listTopics(limited, topics); err != nil {
+		listed, err := f.listTopics(limited, f.topics())
+		if err != nil {
 			return fmt.Errorf("%w (%w)", errNoMetadata, err)
 		}
+		f.readLogs(ctx, listed)
 	}
-	for _, t := range targets {
-		if failure := f.readTarget(ctx, t, listed[t.topic.name]); failure != nil {
-			err = cmp.Or(err, fmt.Errorf("partition %s-%d: %w", excerpt.Name(t.topic.name), t.index, failure))
-		}
-		if err != nil && time.Since(f.progressAt) > 2*f.patience { // many partitions may each wait for one broker
-			break
-		}
-	}
-	return err
-}
-
-func (f *reader) readTarget(ctx context.Context, t target, listed kmsg.MetadataResponseTopic) (err error) {
-	if t.upTo > 0 {
-		err = f.once(address{topic: t.topic.name, index: t.index}, func() error { return f.readLog(ctx, t, listed) })
-	}
-	for _, group := range t.groups {
-		at := address{group: groupKey(group), topic: t.topic.name, index: t.index}
-		err = cmp.Or(err, f.once(at, func() error { return f.readCommit(ctx, t.partition, group) }))
-	}
-	return err
-}
-
-// once calls read unless that has succeeded before.
-func (f *reader) once(at address, read func() error) error {
-	if f.done[at] {
+	f.readCommits(ctx)
+	var failed *query
+	if len(f.logs) > 0 {
+		failed = &f.logs[0].query
+	} else if len(f.commits) > 0 {
+		failed = &f.commits[0].query
+	} else {
 		return nil
 	}
-	err := read()
-	if err == nil {
-		f.done[at], f.progressAt = true, time.Now()
-	}
-	return err
+	return fmt.Errorf("partition %s-%d: %w", excerpt.Name(failed.topic.name), failed.index, failed.err)
+}
+
+// hasStalled reports whether an attempt must end early, because many requests may each wait for one broker.
+func (f *reader) hasStalled() bool {
+	return time.Since(f.progressAt) > 2*f.patience+repeatedFailures*retryPause
 }
 
 // mayLag reports whether the final read must wait for a broker that shows a deleted topic, or one of its commits. If it
@@ -154,218 +158,54 @@ func (f *reader) mayLag(t *topic, certain bool) bool {
 
 var errLags = errors.New("a broker has not applied the deletion of the topic")
 
-func (f *reader) readLog(ctx context.Context, x target, listed kmsg.MetadataResponseTopic) error {
+// readCommits makes one attempt at the commits that are not done.
+func (f *reader) readCommits(ctx context.Context) {
+	type request struct {
+		group  string
+		stable bool
+	}
+	var order []request
+	requests := map[request][]*query{}
 	f.mu.Lock()
-	t := *x.topic
-	isOld := !t.exists && t.retired[listed.TopicID]
-	mayBeOld := isOld || !t.exists && listed.TopicID == topicID{}
-	expected := t.exists && (x.index == 0 || x.end > 0)
-	f.mu.Unlock()
-	for _, entry := range listed.Partitions {
-		switch {
-		case entry.Partition != x.index:
-		case entry.Leader < 0:
-			return kerr.LeaderNotAvailable
-		case mayBeOld && f.mayLag(x.topic, isOld):
-			return errLags
-		default:
-			return f.readRecords(ctx, x, f.own.Broker(int(entry.Leader)))
+	for _, x := range f.commits {
+		// A transaction that a client has left open keeps the commit unstable until it times out.
+		c := x.commits[x.group]
+		r := request{x.group, c.transactional && !f.isInOpenTransaction(c)}
+		if requests[r] == nil {
+			order = append(order, r)
 		}
-	}
-	if !expected && (t.deletions == 0 || !f.final) {
-		return nil
-	}
-	// The reply shows the checker that the topic is gone, rightly or not.
-	_, err := f.listOffset(ctx, x.partition, f.anyBroker(), latest)
-	if expected {
-		return cmp.Or(err, error(kerr.UnknownTopicOrPartition))
-	}
-	if !errors.Is(err, kerr.UnknownTopicOrPartition) && f.mayLag(x.topic, err == nil) {
-		return errLags
-	}
-	return nil
-}
-
-func (f *reader) anyBroker() *kgo.Broker {
-	return append(f.own.DiscoveredBrokers(), f.own.SeedBrokers()...)[0]
-}
-
-// readRecords reads the bounds of a log, and the records that the recording has added to it.
-func (f *reader) readRecords(ctx context.Context, x target, leader *kgo.Broker) error {
-	p := x.partition
-	end, err := f.listOffset(ctx, p, leader, latest) // a new leader refuses this until it has caught up
-	if err != nil {
-		return err
-	}
-	f.mu.Lock()
-	isOld := p.topic.goneAt > 0 && !p.topic.allows(holes) && end > p.sent-p.sentToDeleted
-	unreplicated := len(p.unreplicated) > 0 && p.unreplicated[0].call < f.since
-	f.mu.Unlock()
-	if isOld && f.mayLag(p.topic, true) {
-		return errLags
-	}
-	start, err := f.listOffset(ctx, p, leader, earliest)
-	if err != nil {
-		return err
-	}
-	if err := f.readRange(ctx, x, leader, start, end); err != nil {
-		return err
-	}
-	if unreplicated {
-		return errors.New("a write with acks=1 is still above the high watermark")
-	}
-	f.repeatStalledFetches(ctx, p, leader, start)
-	if f.final {
-		return f.readEdges(ctx, p, leader, start, end)
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if x.upTo == wholeLog {
-		p.readAt = max(p.readAt, f.since)
-	}
-	return nil
-}
-
-// readRange reads the records of a target. While a client waits, it reads again only the first of those that a Fetch has returned.
-func (f *reader) readRange(ctx context.Context, x target, leader *kgo.Broker, start, end int64) error {
-	p := x.partition
-	f.mu.Lock()
-	from, returned := max(start, f.next[p]), p.returned
-	if p.topic.deletions == 0 {
-		from = max(from, min(p.earlier, end))
+		x.err, requests[r] = context.DeadlineExceeded, append(requests[r], &x.query)
 	}
 	f.mu.Unlock()
-	if f.final {
-		returned = 0
-	} else if x.upTo < end { // a client that keeps cutting its log would wait for the same records each time
-		from = max(from, returned)
-	}
-	for from < min(end, x.upTo) {
-		next, err := f.fetchAt(ctx, p, leader, from, 0)
-		if err != nil {
-			return err
-		} else if next <= from {
-			return fmt.Errorf("the broker returns no record at offset %d, although the log ends at %d", from, end)
-		}
-		from = max(next, returned)
-		f.next[p], f.progressAt = from, time.Now()
-	}
-	return nil
-}
-
-// repeatStalledFetches asks for the records that clients did not get, at their level of isolation.
-func (f *reader) repeatStalledFetches(ctx context.Context, p *partition, leader *kgo.Broker, start int64) {
-	for level := range int8(len(p.withheld.ofClients)) {
-		f.mu.Lock()
-		w := p.withheld.ofClients[level]
-		stalled := w != nil && w.count >= stalledFetches && w.offset >= start
-		f.mu.Unlock()
-		if stalled {
-			_, _ = f.fetchAt(ctx, p, leader, w.offset, level) // the rules record the reply
+	for _, r := range order {
+		for queries := range slices.Chunk(requests[r], partitionsPerQuery) {
+			if !f.hasStalled() {
+				f.readGroup(ctx, r.group, r.stable, queries)
+			}
 		}
 	}
+	f.commits = slices.DeleteFunc(f.commits, func(x *commitRead) bool { return x.err == nil })
 }
 
-// readEdges asks for the record before the start of a log, and for that at its end.
-func (f *reader) readEdges(ctx context.Context, p *partition, leader *kgo.Broker, start, end int64) error {
-	f.mu.Lock()
-	unread := len(p.unacknowledged.writes)
-	f.mu.Unlock()
-	if unread > 0 && time.Since(f.progressAt) < min(lingerTime, f.patience/2) {
-		return errors.New("the broker may still be storing writes with acks=0")
-	}
-	f.repeatFailedCut(ctx, p, leader)
-	if start > 0 {
-		_, _ = f.fetchAt(ctx, p, leader, start-1, 0) // the checker judges the reply
-	}
-	_, err := f.fetchAt(ctx, p, leader, end, 0)
-	return err
-}
-
-// repeatFailedCut shows whether a broker keeps failing DeleteRecords, if a client has not asked again. The offset 0
-// deletes nothing.
-func (f *reader) repeatFailedCut(ctx context.Context, p *partition, leader *kgo.Broker) {
-	req := kmsg.NewPtrDeleteRecordsRequest()
-	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index}}}}
-	for range repeatedFailures {
-		f.mu.Lock()
-		failed := p.cutFailed
-		f.mu.Unlock()
-		if failed {
-			_, _ = f.ask(ctx, leader, req) // the checker judges the reply
-		}
-	}
-}
-
-func (f *reader) ask(ctx context.Context, to kmsg.Requestor, req kmsg.Request) (kmsg.Response, error) {
+func (f *reader) readGroup(ctx context.Context, group string, stable bool, queries []*query) {
 	ctx, cancel := context.WithTimeout(ctx, f.patience)
 	defer cancel()
-	return to.Request(ctx, req)
-}
-
-func (f *reader) listOffset(ctx context.Context, p *partition, leader *kgo.Broker, timestamp int64) (int64, error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.Topics = []kmsg.ListOffsetsRequestTopic{offsetQuery(p, timestamp)}
-	resp, err := f.ask(ctx, leader, req)
-	if err != nil {
-		return 0, err
-	}
-	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
-		if len(t.Partitions) > 0 {
-			return t.Partitions[0].Offset, kerr.ErrorForCode(t.Partitions[0].ErrorCode)
+	f.askCommits(ctx, group, stable, queries)
+	for _, q := range queries {
+		f.mu.Lock()
+		sentAt := q.commits[group].sentAt
+		ofOldTopic, certain := !q.topic.exists || sentAt < q.topic.deletedAt, sentAt < q.topic.goneAt
+		f.mu.Unlock()
+		switch {
+		case errors.Is(q.err, kerr.GroupIDNotFound), errors.Is(q.err, kerr.UnknownTopicOrPartition) && ofOldTopic:
+			q.err = nil
+		case q.err != nil:
+			q.err = fmt.Errorf("the commit of %s: %w", excerpt.Name(group), q.err)
+		case q.offset >= 0 && ofOldTopic && f.mayLag(q.topic, certain):
+			q.err = errLags
+		}
+		if q.err == nil {
+			f.progressAt = time.Now()
 		}
 	}
-	return 0, errMissing
-}
-
-// fetchAt returns the offset after the last batch that it has read, or 0.
-func (f *reader) fetchAt(ctx context.Context, p *partition, leader *kgo.Broker, offset int64, isolation int8) (int64, error) {
-	req := fetchQuery(p, offset)
-	req.IsolationLevel = isolation
-	f.mu.Lock()
-	if p.start <= offset && offset < p.end { // a broker with slow storage returns only what it has read in this time
-		req.MinBytes, req.MaxWaitMillis = 1, int32(f.patience.Milliseconds()/stalledFetches/2)
-	}
-	f.mu.Unlock()
-	resp, err := f.ask(ctx, leader, req)
-	if err != nil {
-		return 0, err
-	}
-	reply, err := fetchedPartition(resp.(*kmsg.FetchResponse))
-	if err != nil {
-		return 0, err
-	}
-	read, err := f.decodeBatches(reply.RecordBatches)
-	return read.next, err
-}
-
-func (f *reader) readCommit(ctx context.Context, p *partition, group string) error {
-	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}}
-	f.mu.Lock()
-	c, gone, goneAt := *p.commits[group], !p.topic.exists, p.topic.goneAt
-	// A transaction that a client has left open keeps the commit unstable until it times out.
-	req.RequireStable = c.transactional && !f.isInOpenTransaction(p.commits[group])
-	ofOldTopic := gone || c.sentAt < p.topic.deletedAt
-	f.mu.Unlock()
-	resp, err := f.ask(ctx, f.own, req)
-	if err != nil {
-		return err
-	}
-	reply := resp.(*kmsg.OffsetFetchResponse)
-	code, offset := reply.ErrorCode, int64(-1)
-	for _, t := range reply.Topics {
-		if len(t.Partitions) > 0 {
-			code, offset = cmp.Or(code, t.Partitions[0].ErrorCode), t.Partitions[0].Offset
-		}
-	}
-	switch {
-	case code == kerr.GroupIDNotFound.Code, code == kerr.UnknownTopicOrPartition.Code && ofOldTopic:
-		return nil
-	case code != 0:
-		return fmt.Errorf("the commit of %s: %w", excerpt.Name(group), kerr.ErrorForCode(code))
-	case offset >= 0 && ofOldTopic && f.mayLag(p.topic, c.sentAt < goneAt):
-		return errLags
-	}
-	return nil
 }

@@ -25,7 +25,8 @@
 //	survey.go      the recorder's own client, and what it asks before the recording
 //	watch.go       what it asks during the recording
 //	hold.go        delays the requests that remove evidence
-//	readback.go    reads records and commits, before those requests and at the end
+//	readback.go    reads records (readlogs.go) and commits, before those requests and at the end
+//	queries.go     the requests for that
 //
 // The recorder's memory grows with the topics, groups, members and connections, and not with the requests. The names in
 // parentheses in comments are functions of Apache Kafka.
@@ -101,6 +102,7 @@ type Recorder struct {
 	closed      bool   // to clients
 	mayAsk      bool   // the brokers answer the recorder's own client
 	accepted    uint32 // counts the connections
+	commitsHeld int64  // the time for which OffsetCommits have been held
 	processes   int
 	scratch     fields // the memory for the records of a reply
 	summary     Summary

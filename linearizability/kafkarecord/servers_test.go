@@ -118,6 +118,9 @@ transaction.state.log.num.partitions=1
 group.initial.rebalance.delay.ms=0
 log.cleaner.dedupe.buffer.size=4194304
 log.index.size.max.bytes=262144
+log.initial.task.delay.ms=200
+log.retention.check.interval.ms=200
+offsets.retention.check.interval.ms=200
 `
 
 // java returns the command that runs a class of Kafka's broker or client.

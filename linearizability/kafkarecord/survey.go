@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -93,7 +92,7 @@ func (r *Recorder) survey(ctx context.Context) (answered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range partitions {
-		p.earlier = max(ends[p].Offset, 0)
+		p.earlier = max(ends[p], 0)
 	}
 	return true
 }
@@ -115,55 +114,35 @@ func (r *Recorder) listTopics(ctx context.Context, topics []*topic) (map[string]
 	return listed, nil
 }
 
-// listOffsetsOf asks the leaders of some partitions for a timestamp, and returns the successful replies.
-func (r *Recorder) listOffsetsOf(ctx context.Context, partitions []*partition, timestamp int64) map[*partition]kmsg.ListOffsetsResponseTopicPartition {
-	found, asked := map[*partition]kmsg.ListOffsetsResponseTopicPartition{}, map[address]*partition{}
-	if len(partitions) == 0 {
-		return found
-	}
-	req := kmsg.NewPtrListOffsetsRequest()
+// listOffsetsOf asks the leaders of some partitions for a timestamp, and returns the offsets in the successful replies.
+func (r *Recorder) listOffsetsOf(ctx context.Context, partitions []*partition, timestamp int64) map[*partition]int64 {
+	var queries []*query
 	for _, p := range partitions {
-		asked[address{topic: p.topic.name, index: p.index}] = p
-		req.Topics = append(req.Topics, offsetQuery(p, timestamp))
+		queries = append(queries, &query{partition: p, asked: timestamp})
 	}
-	for _, shard := range r.own.RequestSharded(ctx, req) {
-		resp, _ := shard.Resp.(*kmsg.ListOffsetsResponse)
-		for i := 0; resp != nil && i < len(resp.Topics); i++ {
-			for _, p := range resp.Topics[i].Partitions {
-				if p.ErrorCode == 0 {
-					found[asked[address{topic: resp.Topics[i].Topic, index: p.Partition}]] = p
-				}
-			}
+	found := map[*partition]int64{}
+	if len(queries) > 0 {
+		r.askOffsets(ctx, leaders{r.own}, queries)
+	}
+	for _, q := range queries {
+		if q.err == nil {
+			found[q.partition] = q.offset
 		}
 	}
 	return found
 }
 
-func offsetQuery(p *partition, timestamp int64) kmsg.ListOffsetsRequestTopic {
-	query := kmsg.NewListOffsetsRequestTopicPartition()
-	query.Partition, query.Timestamp = p.index, timestamp
-	return kmsg.ListOffsetsRequestTopic{Topic: p.topic.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{query}}
-}
+// leaders sends each part of a ListOffsets to its leader, and merges the replies of those that answer.
+type leaders struct{ *kgo.Client }
 
-func fetchQuery(p *partition, offset int64) *kmsg.FetchRequest {
-	const maxBytes = 4 << 20
-	query := kmsg.NewFetchRequestTopicPartition()
-	query.Partition, query.FetchOffset, query.PartitionMaxBytes = p.index, offset, maxBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes, req.Topics = maxBytes, []kmsg.FetchRequestTopic{{Topic: p.topic.name, Partitions: []kmsg.FetchRequestTopicPartition{query}}}
-	return req
-}
-
-var errMissing = errors.New("the reply lacks the partition")
-
-// fetchedPartition returns the reply to a fetchQuery.
-func fetchedPartition(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, error) {
-	for _, t := range resp.Topics {
-		if len(t.Partitions) > 0 {
-			return &t.Partitions[0], kerr.ErrorForCode(t.Partitions[0].ErrorCode)
+func (l leaders) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	merged := kmsg.NewPtrListOffsetsResponse()
+	for _, shard := range l.RequestSharded(ctx, req) {
+		if resp, _ := shard.Resp.(*kmsg.ListOffsetsResponse); resp != nil {
+			merged.Topics = append(merged.Topics, resp.Topics...)
 		}
 	}
-	return nil, cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errMissing)
+	return merged, nil
 }
 
 var errInterrupted = errors.New("it was interrupted")

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // watchPause separates two looks at the partitions whose writes wait. It is short, because a deletion may follow a write.
@@ -108,17 +107,15 @@ func (r *Recorder) readUnacknowledged(ctx context.Context, p *partition) {
 	r.mu.Lock()
 	from, leader := p.unacknowledged.next, r.own.Broker(int(p.leader))
 	r.mu.Unlock()
-	resp, err := leader.Request(ctx, fetchQuery(p, from))
-	if err == nil {
-		_, err = fetchedPartition(resp.(*kmsg.FetchResponse))
-	}
-	if !errors.Is(err, kerr.OffsetOutOfRange) {
+	q := &query{partition: p, asked: from}
+	r.askRecords(ctx, leader, []*query{q}, 0, 0)
+	if !errors.Is(q.err, kerr.OffsetOutOfRange) {
 		return
 	}
 	start, found := r.listOffsetsOf(ctx, []*partition{p}, earliest)[p]
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if found && p.unacknowledged.next == from {
-		p.unacknowledged.next = start.Offset
+		p.unacknowledged.next = start
 	}
 }
