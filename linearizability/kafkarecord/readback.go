@@ -160,6 +160,16 @@ var errLags = errors.New("a broker has not applied the deletion of the topic")
 
 // readCommits makes one attempt at the commits that are not done.
 func (f *reader) readCommits(ctx context.Context) {
+	// A coordinator removes the commits of deleted topics late. One read shows that, and each costs the checker a search.
+	if x := f.lastDeleted(); x != nil {
+		f.readGroup(ctx, x.group, false, []*query{&x.query})
+		if x.err == errLags {
+			for _, other := range f.commits {
+				other.err = errLags
+			}
+			return
+		}
+	}
 	type request struct {
 		group  string
 		stable bool
@@ -185,6 +195,21 @@ func (f *reader) readCommits(ctx context.Context) {
 		}
 	}
 	f.commits = slices.DeleteFunc(f.commits, func(x *commitRead) bool { return x.err == nil })
+}
+
+// lastDeleted returns, of several commits that the final read has yet to read, one whose topic was deleted last, or nil.
+func (f *reader) lastDeleted() (last *commitRead) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, x := range f.commits {
+		if sentAt := x.commits[x.group].sentAt; 0 < sentAt && sentAt < x.topic.goneAt && (last == nil || x.topic.goneAt >= last.topic.goneAt) {
+			last = x
+		}
+	}
+	if !f.final || len(f.commits) == 1 {
+		return nil
+	}
+	return last
 }
 
 func (f *reader) readGroup(ctx context.Context, group string, stable bool, queries []*query) {
