@@ -407,3 +407,21 @@ func TestCheckpointOfADiscardIsNoSnapshot(t *testing.T) {
 	require.NoError(t, err)
 	held.Release()
 }
+
+// The log in use lacks the removal, so a replica that rejoins looks for a better one.
+func TestUnfinishedInstallIsNoIntactLog(t *testing.T) {
+	c, small := laggingFollower(t, func(cfg *Config) {
+		smallFiles(Advance)(cfg)
+		cfg.Policy.Messages = Replicated
+	})
+	c.appendNumbered(30)
+	require.Equal(t, op.OK, c.do(deleteBelow(40)).Code)
+	c.passTicks(300)
+	require.True(t, c.replicas[small-1].lacksRemoval())
+	fs := c.disks[small-1].FS()
+	require.NoError(t, fs.Mkdir("test", "p0/h1"))
+	require.NoError(t, fs.Mkdir("test", "p0/h1/journal"))
+	found, err := c.replicas[small-1].dir.BestLog()
+	require.NoError(t, err)
+	require.False(t, found.Evidence.Intact)
+}

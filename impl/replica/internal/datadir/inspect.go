@@ -179,6 +179,10 @@ func (d *Dir) BestLog() (best FoundLog, err error) {
 		if err != nil && candidate == d.Member.DataDir {
 			unusable = err
 		}
+		// A crash may have kept an install from recording where its journal begins. That is no empty log.
+		if candidate != d.Member.DataDir && FromTransfer(candidate) && e.Last <= journal.Bootstrap && !d.Alone {
+			continue
+		}
 		if e.Above(best.Evidence) {
 			best.Evidence, best.DataDir = e, candidate
 		}
