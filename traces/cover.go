@@ -177,7 +177,7 @@ var transferActions = []observe.Action{Compact, OfferTransfer, RefuseTransfer, S
 // returns false if the design's specification has no action for the step.
 func (s *step) action(j *traceModule) (string, bool) {
 	switch {
-	case s.ended, s.Action == NewIncarnation && !s.inferred:
+	case s.ended, s.Action == NewIncarnation && !s.inferred, s.Action == observe.Discard:
 		return "", false
 	case j.level == Local && (s.Action == Answer || s.Action == RefuseTransfer || s.Action == OfferTransfer):
 		return "", false // only the reported state is checked here

@@ -23,6 +23,8 @@ func localReason(s step, f specState) string {
 		return notRunning
 	case isReport(s.Action) && s.misreports(f):
 		return stateReason(s, f)
+	case discardReason(s, f) != "":
+		return discardReason(s, f)
 	case f.text("dirs") == "one" && f.text("marker", "st") == "begun" && needsFiles(s.Action):
 		return cleaningReason(f.number("marker", "p"))
 	case s.Action == Answer:
@@ -161,9 +163,13 @@ func needsFiles(a observe.Action) bool {
 
 // misreports reports whether the state in step s, which changes none, differs from f.
 func (s step) misreports(f specState) bool {
+	return s.misreportsOffsets(f) || s.compares("gen") && int64(s.Generation) != f.number("now", "gen")
+}
+
+// misreportsOffsets is misreports without the generation.
+func (s step) misreportsOffsets(f specState) bool {
 	now := func(name string) int64 { return f.number("now", name) }
-	return int64(s.Applied) != now("applied") || int64(s.Start) != now("start") || int64(s.End) != now("end") ||
-		s.compares("gen") && int64(s.Generation) != now("gen")
+	return int64(s.Applied) != now("applied") || int64(s.Start) != now("start") || int64(s.End) != now("end")
 }
 
 func reclaimReason(s step, f specState) string {

@@ -86,6 +86,8 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 		}
 	case Checkpoint:
 		disk.checkpoint = l.Op
+	case observe.Discard:
+		b.supplyRemoval(l)
 	case Reclaim:
 		disk.firstSegment = l.Offset
 	case CopyState:

@@ -262,7 +262,8 @@ func groupLogs(_ Piece, a *partitionLog) [][]string {
 // the ops in it, so the result is its incarnation's whole log. Otherwise the result is nil.
 func localLogs(p Piece, a *partitionLog) [][]string {
 	receives := slices.ContainsFunc(p.Lines, func(l Line) bool {
-		return l.Action == StageManifest || l.Action == CopyState || l.Action == Boot && p.Incarnation > 0 && l.Applied > firstOp
+		return l.Action == StageManifest || l.Action == CopyState || l.Action == observe.Discard ||
+			l.Action == Boot && p.Incarnation > 0 && l.Applied > firstOp
 	})
 	if !receives {
 		return nil

@@ -13,6 +13,7 @@ var ordered = design{
 			Group: words("r op t k key o n g u ap st en"),
 			Spec:  "OrderedGroup!Commit", Code: "impl/replica: apply"},
 		materializeFailsRule,
+		discardRule,
 		{Action: Materialize, Needs: words("op kind"), May: words("offset count key"), Kinds: effectKinds,
 			Local: words("op k key o n ap st en g"), Group: words("r op k key o n ap st en g"),
 			Spec: "Ordered!Materialize", Code: "impl/replica: materialize"},

@@ -7,10 +7,12 @@ import "purgelab/impl/observe"
 // and then by event. Each value says what that event is checked against instead.
 var weakerRules = map[string]map[observe.Action]string{
 	"TraceOrdered": {
-		StageState: allChunks,
-		CopyState:  "the result of applying the ops up to there to an empty disk (no such action is specified)",
+		observe.Discard: discards,
+		StageState:      allChunks,
+		CopyState:       "the result of applying the ops up to there to an empty disk (no such action is specified)",
 	},
 	"TraceAdvance": {
+		observe.Discard: discards,
 		CommitElsewhere: uponAdvance,
 		Compact:         uponAdvance,
 		StageManifest:   uponAdvance,
@@ -44,5 +46,6 @@ const (
 	noChange    = "the replica's next committed op, with no change of state"
 	anyOffer    = "any replica's offer for that op"
 	allChunks   = "all chunks and their fsyncs, in one step"
+	discards    = "the rules in TraceDiscard.tla (Space specifies the action, on a simpler disk)"
 	uponAdvance = "the rules of Transfer, restated for the disk of Advance"
 )

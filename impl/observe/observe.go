@@ -9,7 +9,7 @@ import "purgelab/model/op"
 type Action string
 
 // Discard is the step in which a replica on a full disk gives up the messages below an offset of a generation, which
-// the committed op Event.Op removes. The specifications of the designs have no such step, so a trace ends before it.
+// the committed op Event.Op removes.
 const Discard Action = "Discard"
 
 // Event is one step of one replica. Unused fields are zero. All integers stay below 2^31, because

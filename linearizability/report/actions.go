@@ -43,6 +43,7 @@ var actions = map[string]action{
 	"Hold":             {"holds a request back until the purge completes", routine},
 	"Release":          {"proposes a request that it held back", routine},
 	"Refuse":           {"refuses a request that it held back", routine},
+	"Discard":          {"frees messages ahead of their removal, because its disk is full", notable},
 	"MaterializeFails": {"fails to apply an op because of a disk error", notable},
 
 	"RequestPurge":    {"a client requests a purge", purging},

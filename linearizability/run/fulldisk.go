@@ -18,8 +18,7 @@ import (
 //  3. The client removes so many messages that the others fit on every disk. Machines crash at random disk calls.
 //  4. Every replica must catch up, no disk may stay full, and an append must succeed.
 //
-// Messages fit if the journal and the segments can each hold a copy. The trace ends before this phase.
-// rush.go has another form of steps 2 to 4.
+// Messages fit if the journal and the segments can each hold a copy. rush.go has another form of steps 2 to 4.
 
 const (
 	// The smallest disk has the size of messagesPerDisk messages, and so holds fewer than half as many.
@@ -69,7 +68,6 @@ func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck 
 	for _, i := range f.rand.Perm(s.Replicas) {
 		sizes = append(sizes, smallest*percents[i%len(percents)]/100)
 	}
-	m.trace.keep = false
 	c.Faults.LimitDisks(sizes, f.longJournals)
 	if rushes {
 		stuck, err = inTurn(ctx, f.quiesce, f.rushes, m.readAll)

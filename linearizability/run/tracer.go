@@ -31,7 +31,6 @@ type committed struct {
 func (t *tracer) Observe(e observe.Event) {
 	t.check.Observe(e)
 	t.coverage.observe(&e)
-	t.keep = t.keep && e.Action != observe.Discard
 	if !t.keep {
 		return
 	}

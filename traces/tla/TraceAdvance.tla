@@ -6,7 +6,7 @@
 
    Advance has no transfer module, so this one restates Transfer for its disk.
    An install leaves a checkpoint and everything that it covers, all durable. *)
-EXTENDS Advance, TraceData, TraceShortcut
+EXTENDS Advance, TraceData, TraceDiscard, TraceShortcut
 
 VARIABLES
     piece, cursor,
@@ -24,6 +24,7 @@ Events == TracePieces[piece]
 E      == Events[cursor]
 
 FirstPartInit ==
+    /\ discard = NoDiscard
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
     /\ mem = NoState
@@ -38,11 +39,12 @@ FirstPartInit ==
 
 (* A long piece is validated in parts, one per TLC run. TLC prints this state at
    the end of a part, and the next part reads it from TraceCarried. *)
-TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last,
+TraceState == [discard |-> discard, log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last,
                ghost_hist |-> ghost_hist, ghost_shown |-> ghost_shown,
                ghost_crashes |-> ghost_crashes, stage |-> stage, compacted |-> compacted]
 
 CarriedInit(s) ==
+    /\ discard = s.discard
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -121,7 +123,9 @@ TakeReclaim ==
     /\ cursor <= Len(Events)
     /\ E.a = "Reclaim"
     /\ E.o > LowestBase
-    /\ Reclaim(Lowest)
+    /\ IF Running /\ There # <<>> /\ There[1].base + There[1].n <= DiscardedBelow(mem)
+       THEN disk' = [disk EXCEPT !.gone = @ \cup {Lowest}] /\ UNCHANGED <<log, up, mem, last, ghosts>>
+       ELSE Reclaim(Lowest)
     /\ StateAndGenMatch
     /\ UNCHANGED <<piece, cursor>>
     /\ UnchangedTransfer
@@ -142,7 +146,8 @@ UpToFront(entries) == Cardinality({j \in DOMAIN entries : entries[j].op <= E.f})
 TakeProcessCrash ==
     /\ IsEvent("ProcessCrash")
     /\ LET buffered == TracePolicies[piece].buffered
-       IN CrashLeaving(IF buffered \/ HasStore THEN Max(disk.synced, UpToFront(disk.segs)) ELSE Len(disk.segs),
+       IN CrashLeaving(IF buffered \/ HasStore \/ SkipsAppends([gen |-> 0, start |-> disk.ckpt.start])
+                       THEN Max(disk.synced, UpToFront(disk.segs)) ELSE Len(disk.segs),
                        IF buffered THEN Max(disk.bmsSynced, UpToFront(disk.bms)) ELSE Len(disk.bms))
     /\ UnchangedTransfer
 
@@ -285,7 +290,17 @@ TakeReport ==
     /\ StateAndGenMatch
     /\ IsRead => up = "serve" \/ mem.applied >= Front
 
-TraceNext ==
+(* The replica stops serving until it has applied the removal; see TraceDiscard. *)
+TakeDiscard ==
+    /\ IsEvent("Discard")
+    /\ Running
+    /\ DiscardTo(E, mem, IF E.op \in 1 .. Len(log) THEN {CutOf(Offered(E.op).m)} ELSE {})
+    /\ up' = "replay"
+    /\ UNCHANGED <<log, mem, disk, last, ghosts>>
+    /\ UnchangedTransfer
+    /\ mem.applied = E.ap /\ mem.start = E.st /\ mem.end = E.en
+
+TakeOther ==
     \/ TakeReport
     \/ TakeMaterialize
     \/ TakeCheckpoint
@@ -303,11 +318,15 @@ TraceNext ==
     \/ TakeDropTransfer
     \/ TakeCopyState
 
+TraceNext ==
+    \/ TakeDiscard
+    \/ TakeOther /\ BesideDiscard(E, mem, IsRead, disk.ckpt.start)
+
 (* Each state has at most one successor, so the piece and cursor identify it,
    except that TakeReclaim changes disk.gone without moving the cursor. *)
 TraceView == <<piece, cursor, disk.gone>>
 
-TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<vars, piece, cursor, stage, compacted>>
+TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<vars, piece, cursor, stage, compacted, discard>>
 
 -----------------------------------------------------------------------------
 (* An invariant that always holds and only prints: DONE when a piece or part is
@@ -344,6 +363,7 @@ Enabled ==
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
+             DiscardShown @@
              [up |-> up, now |-> mem, stage |-> stage, dropped |-> compacted, agreed |-> Len(log),
               disk |-> Booted, front |-> Front, lowest |-> LowestBase,
               batch |-> IF There = <<>> THEN [op |-> 0, base |-> 0, n |-> 0] ELSE There[1],

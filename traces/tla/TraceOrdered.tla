@@ -19,7 +19,7 @@
    Ops that the replica never received enter the log when it starts to download
    a snapshot that covers them (CommitElsewhere). TraceLogs holds those ops, and
    the snapshot must equal their result. *)
-EXTENDS Transfer, TraceData, TraceShortcut
+EXTENDS Transfer, TraceData, TraceDiscard, TraceShortcut
 
 VARIABLES piece, cursor
 
@@ -48,17 +48,19 @@ TraceOffered(n) ==
     PeerUpTo([m |-> FreshState(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
 
 FirstPartInit ==
+    /\ discard = NoDiscard
     /\ TransferInit
 
 (* A long piece is validated in parts, one per TLC run. TLC prints this state at
    the end of a part, and the next part reads it from TraceCarried. *)
-TraceState == [log |-> log, up |-> up, mem |-> mem, cleanup |-> cleanup, disk |-> disk, last |-> last,
+TraceState == [discard |-> discard, log |-> log, up |-> up, mem |-> mem, cleanup |-> cleanup, disk |-> disk, last |-> last,
                ghost_hist |-> ghost_hist, ghost_last |-> ghost_last,
                ghost_top |-> ghost_top, ghost_found |-> ghost_found,
                ghost_crashes |-> ghost_crashes, peers |-> peers, journal |-> journal,
                stage |-> stage, root |-> root, ghost_installs |-> ghost_installs]
 
 CarriedInit(s) ==
+    /\ discard = s.discard
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -187,11 +189,11 @@ TraceRemoveDir(d, g) == [d EXCEPT !.dirs = [h \in DOMAIN @ \ {g} |-> @[h]], !.go
 (* The event gives the generation of a removed file. The first removal in an old
    generation counts as the removal of its whole directory, and later ones are
    stuttering steps of Ordered. So is the removal of a segment of the current
-   generation, which must lie below the checkpoint's start offset. *)
+   generation, which must lie below the checkpoint's start offset or cut. *)
 TakeReclaim ==
     /\ IsEvent("Reclaim")
     /\ MayWrite
-    /\ IF E.g = mem.gen THEN 0 < Using.ckpt.start /\ E.o <= Using.ckpt.start /\ UNCHANGED vars
+    /\ IF E.g = mem.gen THEN LET start == Max(Using.ckpt.start, DiscardedBelow(mem)) IN 0 < start /\ E.o <= start /\ UNCHANGED vars
        ELSE IF E.g \in Directories(disk) /\ disk.marker.st = "complete" THEN Reclaim(E.g)
        ELSE E.g < mem.gen /\ (E.g \in DOMAIN disk.dirs \/ E.g \in disk.gone) /\ UNCHANGED vars
     /\ StateMatches
@@ -210,7 +212,8 @@ TakeProcessCrash ==
     /\ LET f == disk.dirs[OpenedAtBoot(disk)]
            p == TracePolicies[piece]
        IN CrashLeaving(Truncated(disk,
-              IF p.buffered \/ p.stores # {} THEN Max(f.segsSynced, UpToFront(f.segs)) ELSE Len(f.segs),
+              IF p.buffered \/ p.stores # {} \/ SkipsAppends([gen |-> mem.gen, start |-> f.ckpt.start])
+              THEN Max(f.segsSynced, UpToFront(f.segs)) ELSE Len(f.segs),
               IF p.buffered THEN Max(f.bmsSynced, UpToFront(f.bms)) ELSE Len(f.bms)))
     /\ UNCHANGED <<peers, transfer, ghost_installs>>
 
@@ -302,7 +305,16 @@ TakeReport ==
     /\ IsRead \/ E.a = "OfferTransfer" => MayRead
     /\ IsRead => up = "serve" \/ mem.applied >= Front(disk)
 
-TraceNext ==
+(* The replica stops serving until it has applied the removal; see TraceDiscard. *)
+TakeDiscard ==
+    /\ IsEvent("Discard")
+    /\ Running
+    /\ DiscardTo(E, mem, IF E.op \in 1 .. Len(log) THEN {CutOf(Offered(E.op).m)} ELSE {})
+    /\ up' = "replay"
+    /\ UNCHANGED <<log, mem, cleanup, disk, last, ghosts, peers, transfer, ghost_installs>>
+    /\ mem.applied = E.ap /\ mem.start = E.st /\ mem.end = E.en
+
+TakeOther ==
     \/ TakeReport
     \/ TakeMaterialize
     \/ TakePurgeBegin
@@ -324,11 +336,15 @@ TraceNext ==
     \/ TakeDropTransfer
     \/ TakeCopyState
 
+TraceNext ==
+    \/ TakeDiscard
+    \/ TakeOther /\ BesideDiscard(E, mem, IsRead, IF Running THEN Using.ckpt.start ELSE 0)
+
 (* Each state has at most one successor, so the piece, the cursor and the progress
    of a cleanup identify it. *)
 TraceView == <<piece, cursor, IF Cleaning THEN <<cleanup.synced, Undoable(disk)>> ELSE <<>> >>
 
-TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<all, piece, cursor>>
+TraceSpec == TraceInit /\ [][Steps(TraceNext)]_<<all, piece, cursor, discard>>
 
 -----------------------------------------------------------------------------
 (* An invariant that always holds and only prints: DONE when a piece or part is
@@ -374,6 +390,7 @@ Enabled ==
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
+             DiscardShown @@
              [up |-> up, now |-> mem, disk |-> BootState(disk),
               marker |-> disk.marker, front |-> Front(disk),
               held |-> journal.held, dropped |-> journal.first, agreed |-> Len(log), stage |-> stage,

@@ -25,7 +25,7 @@ const (
 // first topic that the node creates. It sees only this node, so it stops recording when validating a step
 // would need another node's events. That is safe, because any prefix of a valid trace is valid.
 //
-// The trace ends with a warning when a replica fails, rejoins, needs a snapshot, discards messages on a full disk or changes
+// The trace ends with a warning when a replica fails, rejoins, needs a snapshot or changes
 // incarnation, and after a million events or 24 days. In a cluster, reset-record topics are not traced. After a kill, a restart with the same --trace
 // continues the trace. That is not possible after a reboot, or with the storage memory:.
 type tracer struct {
@@ -116,8 +116,6 @@ func (t *tracer) observe(p *partition, e *observe.Event) {
 	switch {
 	case e.Incarnation != 0 || e.Action == traces.Rejoin || e.Action == traces.StageManifest:
 		t.end(p.topic, "a replica takes its state from another node or incarnation")
-	case e.Action == observe.Discard:
-		t.end(p.topic, "a replica has discarded messages on a full disk")
 	case e.Action == traces.BecomeLeader && t.cfg.nodes() > 1:
 		// Skip the event: a trace must have the elections of all terms or of none, and this node
 		// sees only its own.
