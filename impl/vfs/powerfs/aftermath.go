@@ -9,6 +9,8 @@ const maxTrials = 40
 type Aftermath struct {
 	Disk *Snapshot
 	Loss *Loss
+	// Candidate is set by Snapshot.PowerLosses, for PowerLossAgain.
+	Candidate int
 
 	*derivation // a pointer keeps Aftermath comparable
 }

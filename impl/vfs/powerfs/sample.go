@@ -23,23 +23,39 @@ func Harshest(posix bool) State {
 // allows. The first is the state Harshest(posix). Those with a Loss.Assumption come last; for them, a write that holds
 // one of the messages is a record.
 func (s *Snapshot) PowerLosses(posix bool, messages []string) (all []Aftermath) {
-	first, _ := s.named(Harshest(posix)) // only a state that names a change can fail
-	outcomes := []outcome{first}
-	if len(first) > 0 {
-		outcomes = append(outcomes, s.sample(posix, messages)...)
-	}
+	outcomes := s.candidates(posix, messages)
 	var digests []uint64
 	for i, o := range outcomes {
 		if slices.ContainsFunc(outcomes[:i], o.equal) {
 			continue
 		}
 		after := s.aftermath(o)
+		after.Candidate = i
 		if digest := after.Disk.disk.Digest(); !slices.Contains(digests, digest) {
 			digests = append(digests, digest)
 			all = append(all, after)
 		}
 	}
 	return all
+}
+
+// PowerLossAgain returns the disk with the given Aftermath.Candidate. It spares a snapshot that equals an earlier one the
+// cost of all other disks.
+func (s *Snapshot) PowerLossAgain(posix bool, messages []string, candidate int) (_ Aftermath, found bool) {
+	outcomes := s.candidates(posix, messages)
+	if candidate >= len(outcomes) {
+		return Aftermath{}, false
+	}
+	return s.aftermath(outcomes[candidate]), true
+}
+
+// candidates returns the outcomes of PowerLosses, some of which leave equal disks.
+func (s *Snapshot) candidates(posix bool, messages []string) []outcome {
+	first, _ := s.named(Harshest(posix)) // only a state that names a change can fail
+	if len(first) == 0 {
+		return []outcome{first}
+	}
+	return append([]outcome{first}, s.sample(posix, messages)...)
 }
 
 func (o outcome) equal(other outcome) bool {

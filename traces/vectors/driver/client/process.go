@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"purgelab/impl/vfs/powerfs"
@@ -67,6 +68,7 @@ type Process struct {
 	input   *os.File
 	output  *os.File
 	replies *bufio.Reader
+	line    []byte // keeps its capacity, because growing it would cost as much as decoding the view of a filling
 	stderr  *lastWrites
 	// redactor is for all text of the adapter that a report may quote.
 	redactor Redactor
@@ -108,15 +110,27 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 	if request.Do == adapter.Close || request.Do == adapter.Crash {
 		p.stderr.forget() // the adapter has survived the errors so far
 	}
-	var reply adapter.Reply
-	// jsonv1 has the rules of encoding/json, and decodes the view of a filling five times as fast.
-	if err := jsonv1.Unmarshal(line, &reply); err != nil {
+	reply, err := decode(line)
+	if err != nil {
 		text := excerpt.Name(p.redactor.Text(string(bytes.TrimSpace(line))))
 		cause := fmt.Sprintf("%s, in the line %s; other output belongs on standard error", p.redactor.Text(err.Error()), text)
 		return adapter.Reply{}, &ProtocolError{request.Do, cause}
 	}
 	reply.Why, reply.Call = p.redactor.Text(reply.Why), p.redactor.Call(reply.Call)
 	return reply, nil
+}
+
+// inOnePass has the rules of encoding/json, but does not validate a text before it decodes it.
+var inOnePass = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+
+// decode reads the view of a filling several times as fast as encoding/json, and gives the same errors.
+func decode(line []byte) (reply adapter.Reply, err error) {
+	if jsonv2.Unmarshal(line, &reply, inOnePass) == nil {
+		return reply, nil
+	}
+	reply = adapter.Reply{}
+	err = jsonv1.Unmarshal(line, &reply)
+	return reply, err
 }
 
 // exchange writes a request, and returns the next line that is not empty.
@@ -142,13 +156,14 @@ func (p *Process) exchange(ctx context.Context, request adapter.Request) ([]byte
 	}
 }
 
-// readLine returns bufio.ErrBufferFull if the line is too long.
-func (p *Process) readLine() (line []byte, err error) {
+// readLine returns a line that is valid until the next call, or bufio.ErrBufferFull if it is too long.
+func (p *Process) readLine() ([]byte, error) {
+	p.line = p.line[:0]
 	for {
 		part, err := p.replies.ReadSlice('\n')
-		line = append(line, part...)
-		if err != bufio.ErrBufferFull || len(line) >= maxReplyBytes+p.FillingBytes {
-			return line, err
+		p.line = append(p.line, part...)
+		if err != bufio.ErrBufferFull || len(p.line) >= maxReplyBytes+p.FillingBytes {
+			return p.line, err
 		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 type LossChoice struct {
 	Index int
 	Id    LossID
+	// Candidate and Digest, unless they are 0, are those of that disk in an earlier run. They only save work.
+	Candidate int
+	Digest    uint64
 }
 
 // A LossID identifies such a disk by what it has lost, however the calls of several threads have interleaved.
@@ -24,16 +27,20 @@ type LossID struct {
 func LossIDs(all []powerfs.Aftermath) []LossID {
 	ids, counts := make([]LossID, len(all)), map[string]int{}
 	for i := 1; i < len(all); i++ {
-		var lost []string
-		for _, change := range all[i].Loss.Lost {
-			lost = append(lost, fmt.Sprintln(change.Fate, change.Kind, FilePattern(change.Path)))
-		}
-		slices.Sort(lost)
-		changes := strings.Join(slices.Compact(lost), "") + all[i].Loss.Assumption
+		changes := changesOf(all[i].Loss)
 		counts[changes]++
 		ids[i] = LossID{changes, counts[changes]}
 	}
 	return ids
+}
+
+func changesOf(loss *powerfs.Loss) string {
+	var lost []string
+	for _, change := range loss.Lost {
+		lost = append(lost, fmt.Sprintln(change.Fate, change.Kind, FilePattern(change.Path)))
+	}
+	slices.Sort(lost)
+	return strings.Join(slices.Compact(lost), "") + loss.Assumption
 }
 
 // Among returns the chosen disk. If none has its identity, as when a step has been left out, its index selects one.
@@ -64,11 +71,22 @@ func (c CrashChoice) aftermath(disk *powerfs.Snapshot, power bool) (powerfs.Afte
 	case c.Fixed.Disk != nil:
 		return c.Fixed, nil
 	case power && c.Loss.Index > 0:
-		return c.Loss.Among(disk.PowerLosses(c.Posix, c.Messages)), nil
+		return c.chosenLoss(disk), nil
 	case power:
 		return disk.Aftermath(powerfs.Harshest(c.Posix))
 	case c.Reboots && disk.CachedOnly():
 		return disk.Aftermath(powerfs.State{Rule: powerfs.KeepAll})
 	}
 	return powerfs.Aftermath{Disk: disk}, nil
+}
+
+// chosenLoss computes all disks only if it cannot repeat that of an earlier run. Each costs time in proportion to its size.
+func (c CrashChoice) chosenLoss(disk *powerfs.Snapshot) powerfs.Aftermath {
+	if c.Loss.Candidate > 0 {
+		after, found := disk.PowerLossAgain(c.Posix, c.Messages, c.Loss.Candidate)
+		if found && changesOf(after.Loss) == c.Loss.Id.Changes && after.Disk.Digest() == c.Loss.Digest {
+			return after
+		}
+	}
+	return c.Loss.Among(disk.PowerLosses(c.Posix, c.Messages))
 }

@@ -33,7 +33,7 @@ func (c *caseRunner) nextLoss(p Plan) (inject.LossChoice, bool) {
 			p.search.tried[state.id] = true
 			c.injected[p.Fault]++
 		default:
-			return inject.LossChoice{Index: i, Id: state.id}, true
+			return inject.LossChoice{Index: i, Id: state.id, Candidate: state.candidate, Digest: state.digest}, true
 		}
 	}
 	return inject.LossChoice{}, false

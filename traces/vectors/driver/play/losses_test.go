@@ -60,7 +60,8 @@ func TestConcurrentRunChoosesAnUntriedLossOfItsOwnDisk(t *testing.T) {
 	ofAnotherDisk := inject.LossChoice{Index: 1, Id: inject.LossID{Changes: "other changes", Nth: 1}}
 	r := &run{caseRunner: c, plan: Plan{Fault: PowerLoss, Loss: ofAnotherDisk, search: search}}
 	r.noteFrozen(disk)
-	require.Equal(t, inject.LossChoice{Index: last, Id: ids[last]}, r.plan.Loss)
+	require.Equal(t, last, r.plan.Loss.Index)
+	require.Equal(t, ids[last], r.plan.Loss.Id)
 }
 
 func TestTearIsTestedOnlyByARunThatRecovers(t *testing.T) {

@@ -53,6 +53,7 @@ type frozenDisk struct {
 // A crashState describes one of the disks that a crash can leave.
 type crashState struct {
 	id           inject.LossID
+	candidate    int // see powerfs.Aftermath
 	digest       uint64
 	acknowledged bool
 	// tornAtPage is set if a write is torn, and that needs no assumption.
@@ -138,7 +139,7 @@ func (c *caseRunner) statesAfter(p Plan) []crashState {
 			after := all[i]
 			torn := lastTorn(after.Loss)
 			frozen.afterPowerLoss = append(frozen.afterPowerLoss, crashState{
-				id: id, digest: after.Disk.Digest(), acknowledged: frozen.acknowledged,
+				id: id, candidate: after.Candidate, digest: after.Disk.Digest(), acknowledged: frozen.acknowledged,
 				tornAtPage: tornAtPage(after.Loss), tornEarlier: i > 0 && 0 < torn && torn < latest,
 			})
 		}
