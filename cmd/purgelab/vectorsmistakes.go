@@ -15,11 +15,11 @@ import (
 
 // This file explains the mistakes that end "purgelab vectors run" before its first case.
 
-// caseHint suggests names for a case that does not exist. A number stands for the cases that have it.
-func caseHint(typed string, names []string) string {
+// caseHint suggests names for a case that does not exist. A number stands for the generated cases that have it.
+func caseHint(typed string, names, written []string) string {
 	wanted, err := strconv.Atoi(typed)
 	if err != nil {
-		return spelling.Hint(typed, names)
+		return spelling.Hint(typed, slices.Concat(names, written))
 	}
 	return didYouMean("--case ", slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		number, err := strconv.Atoi(name[strings.LastIndexByte(name, '-')+1:])

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,7 +16,6 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/internal/cmdline"
 	"purgelab/internal/output"
 	"purgelab/internal/spelling"
 	"purgelab/traces/replay"
@@ -73,14 +71,14 @@ malformed file or a malformed reply.`,
 	completeChoices(cmd, "suite", f.suite)
 	flags.BoolVar(&f.smoke, "smoke", false, "like --quick, but stop once each kind of call has had its faults")
 	flags.BoolVar(&f.quick, "quick", false, "run only the short cases")
-	flags.StringSliceVar(&f.cases, "case", nil, "run only the cases with these `names`, such as purge-017")
+	flags.StringSliceVar(&f.cases, "case", nil, "run only the cases with these `names`, such as purge-017, purge-segments-1 or purge-full-5")
 	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+strings.Join(waivableNames(), ", "))
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
-	flags.IntVar(&f.segmentMiB, "segment-limit", fill.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
+	flags.IntVar(&f.segmentMiB, "segment-limit", fill.DefaultSegmentLimit>>20, "fill segments of up to this many `MiB`, or of 1,024 times as many messages")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
 	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
@@ -271,7 +269,7 @@ func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]client.Adap
 		if f.replica {
 			adapters[i] = client.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
 		} else {
-			adapters[i] = &client.Process{Command: command, Timeout: f.timeout, Stderr: stderr}
+			adapters[i] = &client.Process{Command: command, Timeout: f.timeout, Stderr: stderr, MemoryLimit: client.MemoryLimit(f.segmentMiB << 20)}
 		}
 	}
 	return adapters, nil
@@ -285,63 +283,6 @@ func closeAdapters(adapters []client.Adapter) {
 	}
 }
 
-// files returns the files of the chosen cases.
-func (f *vectorsRun) files(paths []string) ([]string, error) {
-	if len(paths) == 0 {
-		paths = []string{defaultVectors}
-	}
-	files, err := driver.Files(paths)
-	if err != nil {
-		return nil, usageError("%w; 'purgelab vectors generate' writes the cases", err)
-	}
-	names := make([]string, len(files))
-	for i, file := range files {
-		names[i] = driver.CaseName(file)
-	}
-	for _, name := range f.cases {
-		if !slices.Contains(names, name) {
-			return nil, usageError("--case %q: there is no such case in %s%s", name, strings.Join(paths, ", "), caseHint(name, names))
-		}
-	}
-	return slices.DeleteFunc(files, func(file string) bool {
-		return len(f.cases) > 0 && !slices.Contains(f.cases, driver.CaseName(file))
-	}), nil
-}
-
-// load returns the cases to run, by suite.
-func (f *vectorsRun) load(files []string, declared client.Declaration) ([][]play.Case, error) {
-	names := declared.Suites
-	if f.suite.value != "" {
-		if !slices.Contains(names, f.suite.value) {
-			return nil, usageError("--suite %s: the adapter supports only %s", f.suite.value, strings.Join(names, " and "))
-		}
-		names = []string{f.suite.value}
-	}
-	hasSuite := false
-	all, err := driver.Load(files, func(c *vectors.Case) bool {
-		hasSuite = hasSuite || slices.Contains(names, c.Suite)
-		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick && !f.smoke)
-	})
-	if err != nil {
-		return nil, usageError("%w", err)
-	}
-	if !hasSuite {
-		generate := cmdline.New("vectors", "generate").Flag("suite", names[0]).Flag("out", filepath.Dir(files[0]))
-		return nil, usageError("no chosen case belongs to the adapter's suite %s; write its cases with: %s", names[0], generate)
-	}
-	if len(all) == 0 {
-		return nil, usageError("--quick and --smoke run only the short cases, and no chosen case of the suite %s is one", strings.Join(names, " or "))
-	}
-	var suites [][]play.Case
-	for _, name := range client.Suites {
-		cases := slices.DeleteFunc(slices.Clone(all), func(c play.Case) bool { return c.Suite != name })
-		if len(cases) > 0 {
-			suites = append(suites, cases)
-		}
-	}
-	return suites, nil
-}
-
 // adapterError gives an exit code to an error that has ended the runs.
 func adapterError(cmd *cobra.Command, err error) error {
 	if interrupted(cmd.Context(), err) {
@@ -349,6 +290,9 @@ func adapterError(cmd *cobra.Command, err error) error {
 	}
 	if _, late := errors.AsType[*client.TimeoutError](err); late {
 		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit", err)
+	}
+	if client.LeavesUndecided(err) {
+		return undecidedError("%w", err)
 	}
 	return usageError("%w", err)
 }

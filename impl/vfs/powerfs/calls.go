@@ -87,6 +87,8 @@ type Call struct {
 	// To is the new name of a rename or a link, and Bytes the length of a write.
 	To    string `json:"to,omitempty"`
 	Bytes int    `json:"bytes,omitempty"`
+	// Fitted is the number of those bytes that a full disk has taken before it has refused the rest.
+	Fitted int `json:"-"`
 	// Compound is set for a query with several statements, between which no fault can fall.
 	Compound bool `json:"compound,omitempty"`
 	// Transaction holds the statements of a query's transaction so far, with their values. No report may show it.

@@ -150,6 +150,9 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 		f.disk.overdrawn = true
 	}
 	if fits := end - offset; fits < int64(len(data)) {
+		if !h.direct() {
+			f.disk.origin.Fitted = int(fits)
+		}
 		f.disk.refuse()
 		if fits == 0 || h.direct() {
 			return 0, syscall.ENOSPC

@@ -129,7 +129,7 @@ func TestWrongRepliesAreViolations(t *testing.T) {
 				r.View.Messages = r.View.Messages[1:]
 			}
 		},
-		"the request recover fails": func(q adapter.Request, r *adapter.Reply) {
+		"the log does not open, and a second attempt fails too": func(q adapter.Request, r *adapter.Reply) {
 			if q.Do == adapter.Recover {
 				r.Result = adapter.Error
 			}
@@ -228,7 +228,7 @@ func TestTimeoutsLeaveTheRunUndecided(t *testing.T) {
 	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), play.Options{}, a)
 	require.Equal(t, play.VerdictUndecided, report.Verdict)
 	require.Contains(t, report.Undecided[0], `purge-009, step 5: no reply to "recover" within 1s; the requests were: append`)
-	require.Contains(t, report.Undecided, "1 of the cases did not run after 3 timeouts", "the fifth needs a re-creation")
+	require.Contains(t, report.Undecided, "1 of the cases did not run after 3 undecided ones", "the fifth needs a re-creation")
 }
 
 // A known failure that blocks some faults must not excuse an adapter that injects none at all.

@@ -109,3 +109,13 @@ func TestStoreToAHoleOfTheFullDiskGivesNoVerdict(t *testing.T) {
 	report = runCommand(t, stored(t, "delete-records-013"), o, recordLog(t, "maps allocates-mapping")...)
 	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 }
+
+func TestOldRemovalMustSurviveAShortWrite(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	_, cases := play.WrittenCases(vectors.DeleteRecordsSuite, client.Declaration{Features: []adapter.Feature{adapter.Directory}})
+	report := runCommand(t, cases[3:4], play.Options{}, pythonLog(t, "segments.py", "1000000 forgets-start-at-tear")...)
+	require.Equal(t, 1, report.Cases)
+	require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
+	require.Regexp(t, `delete records below 12; checkpoint; the disk fills; append 1 message \[only [1-9]\d* bytes written, result stopped\]`, report.String())
+}

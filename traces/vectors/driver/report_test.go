@@ -2,6 +2,7 @@ package driver_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,6 +62,38 @@ func TestTitleNamesTheLossAndTheWeakestFault(t *testing.T) {
 func TestLogThatCannotDeleteUndoesNoRemoval(t *testing.T) {
 	report := runAndCompare(t, "010", "1000000 lazy never-deletes", vectors.ExactDeletion, vectors.FailedFsync)
 	require.Empty(t, report.Kinds, report.String())
+}
+
+func TestLogThatStaysClosedComesFirst(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	o := play.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
+	cases := stored(t, "delete-records-002", "delete-records-010")
+	report := runCommand(t, cases, o, pythonLog(t, "segments.py", "20 trips-over-empty-file keeps-lock")...)
+	require.Len(t, report.Kinds, 2, report.String())
+	require.Equal(t, "the log does not open, and a second attempt fails too", report.Kinds[0].Shortest.Symptom)
+	require.Equal(t, "the log opens only at the second attempt", report.Kinds[1].Shortest.Symptom)
+	require.NotEmpty(t, report.Kinds[1].OtherCauses, "an empty marker and an empty segment give the same error")
+}
+
+func TestLogThatRepairsOneFileAtEachAttemptDoesNotStayClosed(t *testing.T) {
+	report := runSegmentLog(t, "002", "20 trips-over-empty-file leaves-two-markers")
+	require.Len(t, report.Kinds, 1, report.String())
+	require.Contains(t, report.String(), "opens only at the third attempt")
+	require.NotContains(t, report.String(), "fails too")
+}
+
+func TestReportNamesNoFileThatIsNeverRead(t *testing.T) {
+	report := runAndCompare(t, "010", "40 unsynced-roll writes-diagnostics", vectors.FailedFsync)
+	require.Contains(t, report.String(), "  missing   an fsync of")
+	require.NotContains(t, strings.Join(slices.Concat(report.Kinds[0].Shortest.Dropped, report.Kinds[0].Shortest.Fsyncs), "; "), "LOG")
+}
+
+func TestCallThatTheDiskLacksGivesNoVerdict(t *testing.T) {
+	report := runSegmentLog(t, "010", "40 needs-fifo")
+	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
+	require.Contains(t, report.Undecided[0], "the driver's disk does not support")
+	require.Equal(t, play.VerdictFail, runSegmentLog(t, "001", "67108864 tries-fifo strict-tail").Verdict)
 }
 
 func TestSyncfsMakesDataDurable(t *testing.T) {

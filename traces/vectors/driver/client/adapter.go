@@ -15,7 +15,7 @@ import (
 // Adapter answers the requests of the protocol. A Process is one, and so is purgelab's own replica.
 type Adapter interface {
 	// Ask returns a *ExitError if the adapter has ended, and a *TimeoutError if it did not reply in time.
-	// It must accept a Create after either. Any other error ends all runs.
+	// It must accept a Create after either, and after an *UndecidedError. Any other error ends all runs.
 	Ask(context.Context, adapter.Request) (adapter.Reply, error)
 }
 
@@ -136,8 +136,9 @@ func (d Declaration) Untested() (names []string) {
 	for _, f := range adapter.Features() {
 		switch {
 		case d.Has(f):
-		case f == adapter.Replays, f == adapter.Directory, f == adapter.SurvivesErrors, f == adapter.KillsOnly, f == adapter.FullDisk:
+		case f == adapter.Replays, f == adapter.Directory, f == adapter.KillsOnly, f == adapter.FullDisk:
 		case f == adapter.PowerLoss && d.Has(adapter.KillsOnly):
+		case f == adapter.SurvivesErrors && !d.Has(adapter.Directory): // it then tells itself whether it has stopped
 		default:
 			names = append(names, string(f))
 		}

@@ -28,6 +28,8 @@ const (
 	maxReplyBytes = 64 << 20
 	// exitGrace is the time that an adapter has to exit after its input has ended.
 	exitGrace = 5 * time.Second
+	// slowStart is a time to start that would multiply the time of a run if each failed Open cost it.
+	slowStart = 500 * time.Millisecond
 )
 
 // ExitError means that the adapter ended instead of replying.
@@ -57,12 +59,26 @@ func (e *TimeoutError) Error() string {
 	return fmt.Sprintf("no reply to %q within %s", e.Request, e.After)
 }
 
+// UndecidedError means that a run cannot go on for a reason that says nothing about the log's guarantees.
+type UndecidedError struct{ Cause string }
+
+func (e *UndecidedError) Error() string { return e.Cause }
+
+// LeavesUndecided reports whether an error ends only its own case, without a verdict.
+func LeavesUndecided(err error) bool {
+	_, late := errors.AsType[*TimeoutError](err)
+	_, undecided := errors.AsType[*UndecidedError](err)
+	return late || undecided
+}
+
 // Process is an adapter that runs as a child process. It starts at the first request, and again at the first
 // request after it has ended.
 type Process struct {
 	Command []string
 	Timeout time.Duration // for each request; the first includes the start of the process
 	Stderr  io.Writer     // if set, it gets the adapter's standard error
+	// MemoryLimit, unless it is 0, bounds the bytes of memory that the adapter and its children have.
+	MemoryLimit int64
 
 	cmd     *exec.Cmd // nil unless the process runs
 	input   *os.File
@@ -76,6 +92,15 @@ type Process struct {
 	launch func(*exec.Cmd) error
 	// FillingBytes is the room that a reply has for the messages of a filling.
 	FillingBytes int
+
+	// fastestStart is the least time that the adapter has taken to start and answer Hello.
+	fastestStart time.Duration
+
+	// These belong to the current process.
+	hasRun       bool  // it has got a request besides Hello
+	firstMemory  int64 // its bytes after its first run, or 0
+	tooLarge     *atomic.Bool
+	stopWatching func()
 
 	// The goroutines of the driver's disk read these.
 	pid  atomic.Int64 // 0 unless the process runs
@@ -94,11 +119,19 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 			}
 		}
 	}
+	began := time.Now()
 	line, err := p.exchange(ctx, request)
+	if took := time.Since(began); request.Do != adapter.Hello {
+		p.hasRun = true
+	} else if p.fastestStart == 0 || took < p.fastestStart {
+		p.fastestStart = took
+	}
 	switch {
 	case ctx.Err() != nil:
 		p.end(0)
 		return adapter.Reply{}, ctx.Err()
+	case p.tooLarge.Load():
+		return adapter.Reply{}, p.endTooLarge()
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		p.end(0)
 		return adapter.Reply{}, &TimeoutError{request.Do, p.Timeout}
@@ -199,6 +232,11 @@ func (p *Process) start() error {
 	p.redactor = NewRedactor(p.Command)
 	p.replies = bufio.NewReaderSize(&p.pipe, 1<<20)
 	p.pid.Store(int64(cmd.Process.Pid))
+	watching, stop := context.WithCancel(context.Background())
+	p.hasRun, p.firstMemory, p.tooLarge, p.stopWatching = false, 0, new(atomic.Bool), stop
+	if p.MemoryLimit > 0 {
+		go watchMemory(watching, cmd.Process.Pid, p.MemoryLimit, p.tooLarge, output)
+	}
 	conn, err := output.SyscallConn()
 	p.pipe.connect(conn)
 	return err
@@ -220,6 +258,7 @@ func (p *Process) Close() {
 // end closes the adapter's input, waits until it closes its output or the grace period is over, and then
 // kills its process group.
 func (p *Process) end(grace time.Duration) *ExitError {
+	p.stopWatching()
 	_ = p.input.Close() // the adapter may have closed its end
 	_ = p.output.SetReadDeadline(time.Now().Add(grace))
 	_, _ = io.Copy(io.Discard, p.output)
@@ -241,3 +280,6 @@ func (p *Process) ExpectReply() { p.pipe.expect() }
 
 // ReplyWritten reports whether the adapter has written its reply, whether or not Ask has read it.
 func (p *Process) ReplyWritten() bool { return p.pipe.written() }
+
+// StartsSlowly reports whether a new process is costly, as one of the JVM is.
+func (p *Process) StartsSlowly() bool { return p.fastestStart >= slowStart }

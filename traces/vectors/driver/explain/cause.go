@@ -125,7 +125,11 @@ func (x *repeater) causeOf(f play.Failure) cause {
 		return x.causeOfCrash(f)
 	}
 	if f.NeedsLongMessage() {
-		return newCause("a message is longer than a page")
+		c := newCause("a message is longer than a page")
+		if f.Finding.ErrorPattern() != "" { // the long messages of a filling meet the same error
+			c = c.alsoKnownAs(symptomCause(f.Finding, f.Fault).keys[0])
+		}
+		return c
 	}
 	return symptomCause(f.Finding, f.Fault)
 }

@@ -30,6 +30,9 @@ func culpritOf(f play.Failure) (culprit, bool) {
 			if lost.Fate == powerfs.FsyncFailed { // no power loss keeps it, so the failure may not need its loss
 				continue
 			}
+			if !slices.ContainsFunc(f.Lost, func(l powerfs.Lost) bool { return l.Number == lost.Number }) { // no recovery reads its file
+				continue
+			}
 			c := culprit{Lost: lost, lostAt: at, Origin: powerloss.OriginOf(play.DiskRequests(f.Story[:at]), lost.Number), avoidable: len(f.Fsyncs) > 0}
 			c.Request = cmp.Or(c.Request, string(adapter.Create))
 			if f.Plan.Long != "" && !c.avoidable && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write

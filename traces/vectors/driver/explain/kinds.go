@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -13,7 +14,8 @@ import (
 type Kind struct {
 	// Cause is empty if the failures need no particular call. They then have the same symptom.
 	Cause string `json:"cause,omitempty"`
-	// OtherCauses holds what the driver has found for other failures of the kind, which the same fix removes.
+	// OtherCauses holds what the driver has found for other failures of the kind, which the same fix removes, or
+	// after which a recovery fails with the same error.
 	OtherCauses []string     `json:"other_causes,omitempty"`
 	Shortest    play.Failure `json:"shortest"`
 	Cases       int          `json:"cases"`
@@ -41,11 +43,16 @@ type explained struct {
 }
 
 func (e explained) sameCause(other explained) bool {
-	return e.Known == other.Known && slices.ContainsFunc(e.cause.keys, func(key string) bool { return slices.Contains(other.cause.keys, key) })
+	harmless := func(e explained) bool { return e.Finding.Reopening == play.OpensIntact }
+	return e.Known == other.Known && harmless(e) == harmless(other) && slices.ContainsFunc(e.cause.keys, func(key string) bool { return slices.Contains(other.cause.keys, key) })
 }
 
 func (e explained) sameSymptom(other explained) bool {
 	return e.Known == other.Known && e.Guarantee == other.Guarantee && e.Symptom == other.Symptom && e.Finding.ErrorPattern() == other.Finding.ErrorPattern()
+}
+
+func (e explained) sameError(other explained) bool {
+	return e.Known == other.Known && e.Finding.Reopening == other.Finding.Reopening && e.Finding.ErrorPattern() == other.Finding.ErrorPattern()
 }
 
 // readsLike reports whether the report of other has the symptom and the cause of e.
@@ -83,6 +90,7 @@ func (e *Explainer) kinds(ctx context.Context, x *repeater, failures []play.Fail
 	for _, example := range racy {
 		groups = withRacyExample(groups, example)
 	}
+	groups = mergeByError(groups)
 
 	kinds := []Kind{}
 	for _, g := range groups {
@@ -91,8 +99,45 @@ func (e *Explainer) kinds(ctx context.Context, x *repeater, failures []play.Fail
 		}
 		kinds = append(kinds, g.kind(failures))
 	}
-	slices.SortStableFunc(kinds, func(a, b Kind) int { return play.Plainer(a.Shortest, b.Shortest) })
+	slices.SortStableFunc(kinds, func(a, b Kind) int {
+		return cmp.Or(cmp.Compare(a.precedence(), b.precedence()), play.Plainer(a.Shortest, b.Shortest))
+	})
 	return kinds
+}
+
+// precedence orders the kinds in a report.
+func (k Kind) precedence() int {
+	staysClosed := func(v Violation) bool {
+		return v.Shortest.Finding.Reopening == play.StaysClosed && v.Shortest.Assumption == "" && !v.Shortest.OnlyPOSIX
+	}
+	switch {
+	case k.Shortest.Fault == play.NoFault:
+		return 0
+	case slices.ContainsFunc(k.Violations, staysClosed):
+		return 1
+	case slices.ContainsFunc(k.Violations, func(v Violation) bool { return v.Shortest.Finding.Reopening != play.OpensIntact }):
+		return 2
+	}
+	return 3
+}
+
+// mergeByError merges the groups in which only recoveries fail, and with the same error.
+func mergeByError(groups []group) (merged []group) {
+	onlyRecoveries := func(g group) bool {
+		return !slices.ContainsFunc(g, func(e explained) bool { return e.Finding.Reopening == play.NotReopened })
+	}
+	for _, g := range groups {
+		shares := func(other group) bool {
+			return onlyRecoveries(g) && onlyRecoveries(other) &&
+				slices.ContainsFunc(g, func(e explained) bool { return slices.ContainsFunc(other, e.sameError) })
+		}
+		for i := slices.IndexFunc(merged, shares); i >= 0; i = slices.IndexFunc(merged, shares) {
+			g = slices.Concat(merged[i], g)
+			merged = slices.Delete(merged, i, i+1)
+		}
+		merged = append(merged, g)
+	}
+	return merged
 }
 
 // withShortestFirst puts the group's plainest failure first, if that has the same cause as the first example, and shrinks it.
@@ -137,15 +182,18 @@ func withRacyExample(groups []group, example explained) []group {
 	return groups
 }
 
-// betterExplained is like plainer, but orders the racy examples last.
+// betterExplained is like play.Plainer, but orders the harmless examples and the racy ones last.
 func betterExplained(a, b explained) int {
-	switch {
-	case a.cause.racy == b.cause.racy:
-		return play.Plainer(a.Failure, b.Failure)
-	case a.cause.racy:
-		return 1
+	rank := func(e explained) int {
+		switch {
+		case e.cause.racy:
+			return 2
+		case e.Finding.Reopening == play.OpensIntact:
+			return 1
+		}
+		return 0
 	}
-	return -1
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), play.Plainer(a.Failure, b.Failure))
 }
 
 // kind sums up those of the failures that belong to the group.

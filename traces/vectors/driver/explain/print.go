@@ -82,6 +82,9 @@ func (r *Report) notes() [][2]string {
 	if f := r.Filling; f != nil {
 		add("filled", "some runs begin after %s (%s), so that a segment rolls", text.Plural(f.Messages, "message"), humanize.IBytes(uint64(f.Bytes)))
 	}
+	if r.SegmentsRead > 1 {
+		add("segments", "a recovery has read %d, and a removal has unlinked %d", r.SegmentsRead, r.SegmentsUnlinked)
+	}
 	for _, gap := range r.NotTested {
 		add("not tested", "%s", gap.Text)
 	}

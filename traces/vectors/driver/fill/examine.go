@@ -17,6 +17,16 @@ type Examination struct {
 	// Filling is nil if short messages fill a segment, or if the driver has filled none. Unfilled then says why not.
 	Filling  *Filling
 	Unfilled string
+	// Rolls is set if an append has made the log begin a new file. Otherwise Unrolled holds the fullest logs, with long
+	// messages and with many.
+	Rolls    bool
+	Unrolled []*Segments
+	// Failing, unless it is nil, holds the appends of which the last has failed.
+	Failing *Segments
+
+	// found is the filler that has found the roll.
+	found filler
+	limit fillLimit
 }
 
 // Examine finds out what no case shows. A request that fails only ends it.
@@ -26,15 +36,20 @@ func Examine(ctx context.Context, d *inject.Directory, suite string, segmentLimi
 	if w.storesElsewhere() {
 		return Examination{StoresElsewhere: true}
 	}
-	var found Examination
-	f, err := (&filler{writer: w}).find(segmentLimit)
-	if err == nil {
-		found.Filling = f
-	} else if err != errSmallSegments {
-		d.RestartAdapter(ctx)
-		found.Unfilled = err.Error()
+	t := filler{writer: w}
+	f, err := t.find(segmentLimit)
+	e := Examination{Filling: f, Rolls: t.segment > 0, Failing: t.failing, found: t, limit: newFillLimit(segmentLimit)}
+	if !e.Rolls {
+		e.Unrolled = t.unrolled
 	}
-	return found
+	e.found.unrolled = nil
+	if t.failed() {
+		d.RestartAdapter(ctx)
+	}
+	if err != nil && err != errSmallSegments {
+		e.Unfilled = err.Error()
+	}
+	return e
 }
 
 // storesElsewhere appends a message, and then opens the directory as it was before. If a request fails, the cases show that too.

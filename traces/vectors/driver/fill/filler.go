@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dustin/go-humanize"
 
@@ -12,7 +13,6 @@ import (
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/inject"
-	"purgelab/traces/vectors/driver/judge"
 )
 
 // DefaultSegmentLimit is the size in bytes of the largest segment that the driver fills, unless Options name another.
@@ -47,6 +47,12 @@ func newFillLimit(segmentBytes int) fillLimit {
 type filler struct {
 	writer
 	paths []string // the log's files
+	// largest is the size of the largest append that the log has not refused, and segment the sum of those before its first roll.
+	largest, segment int
+	// unrolled holds the logs at the end of the passes that have found no roll within the whole limit.
+	unrolled []*Segments
+	// failing is the pass that a failed request has ended, or nil.
+	failing *Segments
 	// The work of the current pass.
 	fsyncs, written int
 }
@@ -76,6 +82,9 @@ func (t *filler) find(segmentLimit int) (*Filling, error) {
 			if !byCount {
 				withLong = err
 			}
+			if within == limit {
+				t.unrolled = append(t.unrolled, t.save(nil))
+			}
 		}
 	}
 	return nil, fmt.Errorf("%w, and %s; --segment-limit raises these limits", withLong, t.reached())
@@ -88,39 +97,52 @@ func (t *filler) findBulk(byCount bool, limit fillLimit) (_ *Filling, size int, 
 	if byCount {
 		largest, fine = maxBatchMessages, fineMessages
 	}
+	t.largest = largest
 	for {
-		size, err := t.grow(largest, limit)
-		_, exited := errors.AsType[*client.ExitError](t.err)
-		switch accepted := t.largestAppend(); {
-		case t.failed() && (t.err == nil || exited) && 0 < accepted && accepted < size: // the log or its adapter has a limit
-			t.dir.RestartAdapter(t.ctx)
-			largest = accepted
+		size, err := t.grow(min(largest, t.largest), limit)
+		switch {
+		case t.refuses(size):
+			continue
+		case t.failed():
+			t.failing = t.endingWith(size)
+			return nil, 0, err
 		case err != nil:
 			return nil, 0, err
-		case len(t.appends) < maxShortMessages && largest > fine && size == 1:
+		}
+		t.segment = max(t.segment, t.total()+size)
+		switch {
+		case len(t.appends) < maxShortMessages && min(largest, t.largest) > fine && size == 1:
 			return nil, 0, errSmallSegments
 		case size <= fine:
 			return t.Without(2 * size), size, nil // the deletion needs room
-		default:
-			t.Filling, largest = t.Without(size), size/refinement
 		}
+		t.Filling, largest = t.Without(size), size/refinement
 	}
 }
 
-func (t *filler) largestAppend() (largest int) {
-	for _, size := range t.appends {
-		largest = max(largest, size)
+// refuses reports whether the log has answered an append that is larger than all before it with a result other than ok.
+// Only that refuses a size, and later appends then stay below it. An exit is no answer.
+func (t *filler) refuses(size int) bool {
+	if t.err != nil || t.reply.Result == adapter.OK || t.latest != adapter.Apply || len(t.appends) == 0 || size <= slices.Max(t.appends) {
+		return false
 	}
-	return largest
+	t.largest = slices.Max(t.appends)
+	t.dir.RestartAdapter(t.ctx)
+	return true
+}
+
+// total returns the sum of the sizes of the appends so far.
+func (t *filler) total() (total int) {
+	for _, size := range t.appends {
+		total += size
+	}
+	return total
 }
 
 // grow makes a pass with appends of rising size, and returns the size of the one that has rolled or failed.
 func (t *filler) grow(largest int, limit fillLimit) (size int, _ error) {
 	t.restart()
-	total := 0
-	for _, size := range t.appends {
-		total += size
-	}
+	total := t.total()
 	for !t.exceeds(limit, total) {
 		size = max(min(total/2, largest), 1)
 		if total < maxShortMessages {
@@ -235,18 +257,7 @@ func (t *filler) restart() {
 
 // try makes one more append, and reports whether it has created a file. Otherwise it joins the filling, unless it fails.
 func (t *filler) try(size int) (rolled bool) {
-	if t.failed() {
-		return false
-	}
-	disk := t.dir.Disk()
-	watch := disk.Watch(powerfs.Trap{Ignores: t.count})
-	t.append(size)
-	t.dir.AwaitThreads()
-	watch.Close()
-	before := t.paths
-	t.paths = disk.Paths()
-	// A log may create its first segment with its first append.
-	if len(t.appends) > 0 && !judge.Subset(t.paths, before) {
+	if t.rolls(size) {
 		t.reply, t.err = adapter.Reply{Result: adapter.OK}, nil // the cases show whether the roll fails
 		return true
 	}
@@ -256,13 +267,24 @@ func (t *filler) try(size int) (rolled bool) {
 	return false
 }
 
+// rolls sends an append, and reports whether it has created a file.
+func (t *filler) rolls(size int) bool {
+	if t.failed() {
+		return false
+	}
+	t.dir.Observe(t.count, func() { t.append(size) })
+	before := t.paths
+	t.paths = t.dir.Disk().Paths()
+	// A log may create its first segment with its first append.
+	return len(t.appends) > 0 && len(inject.NewPaths(before, t.paths)) > 0
+}
+
 // count adds a call to the work of the pass.
-func (t *filler) count(c powerfs.Call) (ignored bool) {
+func (t *filler) count(c powerfs.Call) {
 	t.written += c.Bytes
 	if c.Kind == powerfs.Fsync {
 		t.fsyncs++
 	}
-	return true
 }
 
 // failure describes the request that has failed, or returns nil.

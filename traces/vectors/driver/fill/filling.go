@@ -1,7 +1,7 @@
 // Package fill lets a case begin on full segments, which its own messages are too short to fill.
 //
 // filler.go finds the appends after which a log rolls, and writer.go repeats them. shift.go wraps the driver's disk, so
-// that a run sees a log without them.
+// that a run sees a log without them. segments.go fills several segments, whose messages a run does see.
 package fill
 
 import (

@@ -6,7 +6,6 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/inject"
-	"purgelab/traces/vectors/driver/judge"
 )
 
 // A writer sends the ops of a filling. After a request has failed, it sends none.
@@ -17,15 +16,17 @@ type writer struct {
 	*Filling
 
 	number, offset int // of the latest op, and of the next message
-	// reply and err are those of the latest request.
-	reply adapter.Reply
-	err   error
+	// latest is the kind of the latest request, to which reply and err belong.
+	latest adapter.Do
+	reply  adapter.Reply
+	err    error
 }
 
 func (w *writer) failed() bool { return w.err != nil || w.reply.Result != adapter.OK }
 
 func (w *writer) send(q adapter.Request) {
 	if !w.failed() {
+		w.latest = q.Do
 		w.reply, w.err = w.dir.Prepare(w.ctx, q)
 	}
 }
@@ -49,7 +50,7 @@ func (w *writer) append(sizes ...int) {
 
 // writeBulk opens the log, and brings it to the end of the bulk and its deletion.
 func (w *writer) writeBulk() {
-	w.number, w.offset = 0, 0
+	w.number, w.offset, w.latest = 0, 0, adapter.Recover
 	if w.disk != nil {
 		w.number = w.ops() - len(w.appends[w.bulk:])
 		w.offset, _ = w.measure(w.appends[:w.bulk])
@@ -80,7 +81,7 @@ func (w *writer) create() {
 		}
 		before := w.dir.Disk().Paths()
 		w.append(w.appends[w.bulk:]...)
-		if w.failed() || judge.Subset(w.dir.Disk().Paths(), before) {
+		if w.failed() || len(inject.NewPaths(before, w.dir.Disk().Paths())) == 0 {
 			break
 		}
 	}

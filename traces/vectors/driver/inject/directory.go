@@ -13,13 +13,12 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
-	"purgelab/traces/vectors/driver/judge"
 )
 
 // A Directory is the injector that gives crashes, power losses and I/O errors to an adapter with the feature Directory. It answers the
 // requests of an adapter that has faults of its own, and sends Open and Close in place of Create, Crash and Recover.
 //
-// Nothing is killed. A crash takes a snapshot of the disk, lets the log finish its request, and closes it. The log is
+// A crash takes a snapshot of the disk, lets the log finish its request, and closes it. The log is
 // then opened on a new disk that continues from the snapshot, so that nothing after the snapshot has an effect.
 type Directory struct {
 	log      client.Adapter
@@ -32,9 +31,14 @@ type Directory struct {
 	// transcript holds what the log has been sent since the subject was created.
 	transcript []SentRequest
 
+	renewal
+	// tolerated holds the calls that the disk does not support, and after which a request has succeeded.
+	tolerated map[string]bool
+
 	setup Setup
-	// Both belong to the current request.
+	// These belong to the current request.
 	aim    Aim
+	armed  bool // it has a fault
 	latest Observation
 }
 
@@ -43,7 +47,8 @@ type Traits struct {
 	// Concurrent is set once a call has overlapped another, or has ended after the reply to its request.
 	Concurrent atomic.Bool
 	// maps is set once the log has stored to a mapping.
-	maps atomic.Bool
+	maps  atomic.Bool
+	files fileUses
 }
 
 // A machine holds the disk of one replica.
@@ -52,6 +57,8 @@ type machine struct {
 	// idle records the calls outside the requests that may write.
 	idle *powerfs.Watch
 	open bool
+	// failedOpen is set if the log has not opened on the disk.
+	failedOpen bool
 	// crashed is the disk from which the next boot starts. It is nil before a crash.
 	crashed     *powerfs.Snapshot
 	loss        *powerfs.Loss // of that crash
@@ -78,10 +85,11 @@ type Observation struct {
 	CachedOnly bool
 	// Exited is set if the adapter has ended, and so closed both replicas.
 	Exited bool
-	// CreatedFile and FreedFile tell whether the request has left a new path, or removed one. They need Setup.Studies.
-	CreatedFile, FreedFile bool
-	// NoRoom names the calls that a full disk has refused.
-	NoRoom string
+	// Created and Freed list the paths that the request has added and removed. They need Setup.Studies.
+	Created, Freed []string
+	// NoRoom names the calls that a full disk has refused, and Written counts the bytes that the request has written.
+	NoRoom  string
+	Written int
 	// Overdrawn is set if a store to a mapping has found no room on that disk, which has taken it nevertheless.
 	Overdrawn bool
 	// RaisedStart is set if a deletion has raised the log's start, although a wrapper hides that in the reply.
@@ -102,7 +110,10 @@ func Mount(log client.Adapter, declared client.Declaration, traits *Traits) (*Di
 	if process, ok := log.(*client.Process); ok {
 		process.RestartWith(host.Start) // so that its sync and syncfs reach the disks
 	}
-	return &Directory{log: log, declared: declared, host: host, traits: traits, threads: newThreads(log, &traits.Concurrent)}, nil
+	return &Directory{
+		log: log, declared: declared, host: host, traits: traits, threads: newThreads(log, &traits.Concurrent),
+		renewal: renewal{confirmed: map[string]bool{}}, tolerated: map[string]bool{},
+	}, nil
 }
 
 func (d *Directory) Concurrent() bool { return d.traits.Concurrent.Load() }
@@ -140,7 +151,7 @@ func (d *Directory) Begin(setup Setup) {
 	d.setup = setup
 	d.threads.searching, d.threads.filled = setup.Studies, setup.FilledBytes > 0
 	if process, ok := d.log.(*client.Process); ok {
-		process.FillingBytes = setup.FilledBytes
+		process.FillingBytes = 2 * setup.FilledBytes // an adapter may repeat a view's messages beside it
 	}
 	if d.host.WasMapped() {
 		d.traits.maps.Store(true)
@@ -148,7 +159,7 @@ func (d *Directory) Begin(setup Setup) {
 }
 
 func (d *Directory) Ask(ctx context.Context, q adapter.Request, at Aim) (adapter.Reply, Observation, error) {
-	d.aim, d.latest = at, Observation{}
+	d.aim, d.armed, d.latest, d.replaced = at, q.Fault != nil, Observation{}, false
 	studies := d.setup.Studies && (q.Do == adapter.Apply || q.Do == adapter.Checkpoint)
 	var before []string
 	if studies {
@@ -157,13 +168,17 @@ func (d *Directory) Ask(ctx context.Context, q adapter.Request, at Aim) (adapter
 	reply, err := d.perform(ctx, q)
 	if studies {
 		after := d.machines[q.Replica].disk.Paths()
-		d.latest.CreatedFile, d.latest.FreedFile = !judge.Subset(after, before), !judge.Subset(before, after)
+		d.latest.Created, d.latest.Freed = NewPaths(before, after), NewPaths(after, before)
 	}
 	if m := d.machines[q.Replica]; m.capacity > 0 && q.Do != adapter.Limit {
 		err = cmp.Or(err, d.host.WriteBack())
-		d.latest.NoRoom, d.latest.Overdrawn = callNames(m.disk.TakeRefused()), m.disk.Overdrawn()
+		refused := m.disk.TakeRefused()
+		d.latest.NoRoom, d.latest.Overdrawn = callNames(refused), m.disk.Overdrawn()
+		for _, c := range refused {
+			d.latest.Written -= c.Bytes - c.Fitted
+		}
 	}
-	d.latest.Transcript = d.transcript
+	d.latest.Transcript, d.latest.Exited = d.transcript, d.latest.Exited || d.replaced
 	return reply, d.latest, err
 }
 
@@ -223,6 +238,7 @@ func (d *Directory) discard(ctx context.Context, replica int) error {
 	m.crashed, m.loss, m.incarnation, m.capacity = nil, nil, 1, 0
 	if replica == client.Subject {
 		d.transcript = nil
+		renewIfGrown(d.log)
 	}
 	return nil
 }
@@ -230,11 +246,26 @@ func (d *Directory) discard(ctx context.Context, replica int) error {
 // boot opens the log on a new disk, which holds what the last crash has left.
 func (d *Directory) boot(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	m := &d.machines[q.Replica]
+	from, sent := powerfs.Aftermath{Disk: m.crashed, Loss: m.loss}, len(d.transcript)
+	reply, err := d.open(ctx, q, from)
+	if q.Replica == client.Subject && err == nil && d.doubts(reply) {
+		d.replaceAdapter()
+		d.transcript = d.transcript[:sent]
+		reply, err = d.open(ctx, q, from)
+	}
+	m.failedOpen = err == nil && m.open && reply.Result != adapter.OK
+	if m.failedOpen {
+		d.noteFailedOpen(reply)
+	}
+	return reply, err
+}
+
+func (d *Directory) open(ctx context.Context, q adapter.Request, from powerfs.Aftermath) (adapter.Reply, error) {
+	m, sent := &d.machines[q.Replica], len(d.transcript)
 	if m.disk != nil {
 		d.host.Remove(m.disk)
 	}
-	from, sent := powerfs.Aftermath{Disk: m.crashed, Loss: m.loss}, len(d.transcript)
-	*m = machine{disk: d.host.Boot(m.crashed), open: true, incarnation: m.incarnation, capacity: m.capacity}
+	*m = machine{disk: d.host.Boot(from.Disk), open: true, incarnation: m.incarnation, capacity: m.capacity}
 	m.disk.SetCapacity(m.capacity)
 	if err := d.repairAt(BeforeOpen, m.disk); err != nil {
 		return adapter.Reply{}, err
@@ -272,8 +303,10 @@ func (d *Directory) closeLog(ctx context.Context, replica int) error {
 	d.machines[replica].open = false
 	d.machines[replica].disk.SetCapacity(0) // the log must not wait for room
 	_, err := d.send(ctx, adapter.Request{Do: adapter.Close, Replica: replica})
-	if d.latest.Exited {
+	if _, exited := errors.AsType[*client.ExitError](err); exited {
 		return nil
+	} else if err == nil && d.machines[replica].failedOpen {
+		d.endAfterFailedOpen()
 	}
 	return err
 }
@@ -289,18 +322,27 @@ func (d *Directory) send(ctx context.Context, q adapter.Request) (adapter.Reply,
 	if reply.Result == adapter.Error && !d.declared.Has(adapter.SurvivesErrors) {
 		reply.Result = adapter.Stopped
 	}
-	if call := d.lacking(q.Replica); call != "" && (reply.Result == adapter.Stopped || reply.Result == adapter.Error) {
-		reply.Why += "; the disk does not support " + call
-	}
 	reply.Reached, reply.Call = false, ""
-	return reply, err
+	return reply, cmp.Or(d.blameDisk(q, reply, err), err)
 }
 
-func (d *Directory) lacking(replica int) string {
-	if call := d.machines[replica].disk.Lacking(); call != "" {
-		return call
+// blameDisk returns an error if a request may have failed because of a call that the disk does not support.
+func (d *Directory) blameDisk(q adapter.Request, reply adapter.Reply, err error) error {
+	call := cmp.Or(d.machines[q.Replica].disk.Lacking(), d.host.Lacking())
+	failure := client.ResultText(reply)
+	exit, exited := errors.AsType[*client.ExitError](err)
+	switch {
+	case call == "", d.tolerated[call], d.armed, q.Do == adapter.Close:
+		return nil
+	case reply.Result == adapter.OK:
+		d.tolerated[call] = true
+		return nil
+	case exited:
+		failure = exit.Error()
+	case reply.Result != adapter.Stopped && reply.Result != adapter.Error:
+		return nil
 	}
-	return d.host.Lacking()
+	return &client.UndecidedError{Cause: fmt.Sprintf("the driver's disk does not support %s, and %q has then failed (%s)", call, q.Do, failure)}
 }
 
 // callNames lists some calls without their order and their repeats.
@@ -311,4 +353,9 @@ func callNames(calls []powerfs.Call) string {
 	}
 	slices.Sort(names)
 	return strings.Join(slices.Compact(names), " and ")
+}
+
+// NewPaths returns those of the later paths that the earlier ones lack.
+func NewPaths(earlier, later []string) []string {
+	return slices.DeleteFunc(slices.Clone(later), func(path string) bool { return slices.Contains(earlier, path) })
 }

@@ -182,7 +182,8 @@ func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 		counts: map[CallID]int{}, release: make(chan struct{}),
 	}
 	defer close(in.release)
-	trap := powerfs.Trap{Ignores: in.spares, Selector: powerfs.Selector{Kind: powerfs.Any, Nth: 1}}
+	trap := powerfs.Trap{Selector: powerfs.Selector{Kind: powerfs.Any, Nth: 1}, Reads: true}
+	trap.Ignores = func(c powerfs.Call) bool { return d.traits.files.note(c) || in.spares(c) }
 	if d.traits.maps.Load() {
 		in.host = d.host
 	}
@@ -214,10 +215,13 @@ func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 		err = errors.Join(err, in.writeBackAfterReply(d.host))
 		in.freeze(true)
 	}
-	m.idle = m.disk.Watch(powerfs.Trap{Ignores: isWriteBack})
+	m.idle = m.disk.Watch(powerfs.Trap{Reads: true, Ignores: func(c powerfs.Call) bool { return d.traits.files.note(c) || isWriteBack(c) }})
 	hits, _ := watch.Close()
 
 	d.latest.Calls, d.latest.Before = in.calls, in.before
+	for _, c := range in.full {
+		d.latest.Written += c.Bytes
+	}
 	switch {
 	case atReply && reply.Result == adapter.OK:
 		reply.Reached, reply.Call = true, theReply
@@ -238,7 +242,7 @@ func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	} else {
 		sent.FailedCall = reply.Call
 	}
-	if d.latest.Exited { // many logs end their process after an I/O error
+	if _, exited := errors.AsType[*client.ExitError](err); exited { // many logs end their process after an I/O error
 		reply.Result, reply.Why, err = adapter.Stopped, err.Error(), nil
 	}
 	return reply, err
@@ -261,6 +265,11 @@ var variablePart = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}
 
 // FilePattern replaces the parts of a path that differ between files with the same role, such as segments, with "<n>".
 func FilePattern(path string) string { return variablePart.ReplaceAllLiteralString(path, "<n>") }
+
+var directories = regexp.MustCompile(`/\S*/`)
+
+// WithoutDirectories shortens the paths in a log's error to their last names, because each boot has its own directory.
+func WithoutDirectories(text string) string { return directories.ReplaceAllLiteralString(text, "") }
 
 // A CallOrder places a crash among the calls of its request. Only the driver's disk tells it.
 type CallOrder struct {

@@ -25,6 +25,8 @@ type Injector interface {
 	Withholdings() []Withholding
 	// Concurrent reports whether the log has made calls from background threads.
 	Concurrent() bool
+	// NeverReads reports whether the log writes files like the given one, but has read none, as with its diagnostic text.
+	NeverReads(path string) bool
 	Close(context.Context) error
 }
 
@@ -107,7 +109,12 @@ func (*ownFaults) Withholdings() []Withholding {
 	return []Withholding{WithholdNothing, WithholdAppends, WithholdPrefix}
 }
 
-func (o *ownFaults) Begin(setup Setup)         { o.padding = setup.Padding }
+func (o *ownFaults) Begin(setup Setup) {
+	o.padding = setup.Padding
+	renewIfGrown(o.log)
+}
+
+func (*ownFaults) NeverReads(string) bool      { return false }
 func (*ownFaults) Concurrent() bool            { return false }
 func (*ownFaults) Close(context.Context) error { return nil }
 

@@ -25,7 +25,7 @@ func (s *SharedDisk) copy() *powerfs.Snapshot {
 
 // OpenOn begins anew with the subject on a disk, which is empty if from is nil.
 func (d *Directory) OpenOn(ctx context.Context, suite string, from *SharedDisk) (adapter.Reply, error) {
-	d.suite, d.aim, d.latest = suite, Aim{}, Observation{}
+	d.suite, d.aim, d.armed, d.latest = suite, Aim{}, false, Observation{}
 	if err := d.discard(ctx, client.Subject); err != nil {
 		return adapter.Reply{}, err
 	}
@@ -44,6 +44,18 @@ func (d *Directory) Prepare(ctx context.Context, q adapter.Request) (adapter.Rep
 
 // AwaitThreads lets the log's threads finish their work, whether or not it has shown any.
 func (d *Directory) AwaitThreads() { d.threads.awaitAll() }
+
+// Observe passes each call that changes the subject's disk to see, until work has returned and the log's threads rest.
+func (d *Directory) Observe(see func(powerfs.Call), work func()) {
+	d.noticeStrayCalls(&d.machines[client.Subject]) // only a disk's first watch sees its calls
+	watch := d.Disk().Watch(powerfs.Trap{Ignores: func(c powerfs.Call) bool {
+		see(c)
+		return true
+	}})
+	defer watch.Close()
+	work()
+	d.AwaitThreads()
+}
 
 // Disk returns the current disk of the subject.
 func (d *Directory) Disk() *powerfs.Disk { return d.machines[client.Subject].disk }
@@ -67,12 +79,3 @@ func (d *Directory) Transcript() []SentRequest { return d.transcript }
 
 // Declared returns the adapter's declaration.
 func (d *Directory) Declared() client.Declaration { return d.declared }
-
-// RestartAdapter ends an adapter that has failed to take a long message. That may have overflowed a buffer of its own,
-// after which its replies would no longer match the requests. The next request starts it again.
-func (d *Directory) RestartAdapter(ctx context.Context) {
-	if process, ok := d.log.(*client.Process); ok {
-		_ = d.closeLog(ctx, client.Subject) // nothing reads its disk again
-		process.Close()
-	}
-}

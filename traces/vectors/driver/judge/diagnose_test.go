@@ -56,3 +56,7 @@ func TestRestartKeepsWhatBothViewsHave(t *testing.T) {
 		}
 	}
 }
+
+func TestGapInAFillingIsVisible(t *testing.T) {
+	require.Equal(t, `[f8..f10 f12 "" 13 m0 m1x]`, MessagesText([]string{"f8", "f9", "f10", "f12", "", "13", "m0", "m1x"}))
+}

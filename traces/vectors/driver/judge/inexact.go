@@ -45,7 +45,7 @@ func (t Table) LookUpInexact(v View, waived []vectors.Guarantee, limit Floor, ow
 	if bestUndone {
 		best = inexact(best)
 	}
-	for start := v.Start + 1; start <= v.End; start++ {
+	for _, start := range t.boundaries(v.Start+1, v.End) {
 		listed := t.LookUp(View{start, v.End, v.Messages[start-v.Start:], v.Bookmark}, waived)
 		if listed == nil {
 			continue
@@ -56,4 +56,15 @@ func (t Table) LookUpInexact(v View, waived []vectors.Guarantee, limit Floor, ow
 		}
 	}
 	return best
+}
+
+// boundaries returns the first of the starts from first to last, and each at which the range of an outcome begins or
+// has ended. The same outcomes match at every start between two of them.
+func (t Table) boundaries(first, last int) []int {
+	starts := []int{first}
+	for _, o := range t.Outcomes {
+		starts = append(starts, int(o.Start), int(o.MaxStart)+1)
+	}
+	slices.Sort(starts)
+	return slices.DeleteFunc(slices.Compact(starts), func(start int) bool { return start < first || start > last })
 }

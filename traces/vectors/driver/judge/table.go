@@ -31,13 +31,16 @@ func NewTable(all []vectors.Outcome, resend []vectors.Op, features []adapter.Fea
 	Table{Outcomes: all}.Sort()
 
 	t := Table{resend: resend}
-	listed := map[string][][]vectors.Guarantee{}
+	listed := map[[4]vectors.Int][]vectors.Outcome{}
 	for _, o := range all {
-		key := fmt.Sprint(o.Start, o.MaxStart, o.End, o.Bookmark, o.Messages)
-		if slices.ContainsFunc(listed[key], func(needs []vectors.Guarantee) bool { return Subset(needs, o.Needs) }) {
+		key := [4]vectors.Int{o.Start, o.MaxStart, o.End, o.Bookmark}
+		hides := func(other vectors.Outcome) bool {
+			return Subset(other.Needs, o.Needs) && slices.Equal(other.Messages, o.Messages)
+		}
+		if slices.ContainsFunc(listed[key], hides) {
 			continue
 		}
-		listed[key] = append(listed[key], o.Needs)
+		listed[key] = append(listed[key], o)
 		t.Outcomes = append(t.Outcomes, o)
 		t.Tests = append(t.Tests, o.Needs...)
 	}

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"purgelab/internal/excerpt"
@@ -45,13 +46,30 @@ func (v View) SameLog(o *vectors.Outcome) bool {
 		slices.Equal(v.Messages, o.Messages[v.Start-int(o.Start):])
 }
 
-// MessagesText lists some messages, and leaves out the middle of a long list.
+// FillingName stands for the message at an offset of a log that the driver has filled.
+func FillingName(offset int) string { return "f" + strconv.Itoa(offset) }
+
+// MessagesText lists some messages, and leaves out the middle of a long list. Consecutive ones of a filling become a
+// range, so that a gap among thousands stays visible.
 func MessagesText(messages []string) string {
-	texts := make([]string, len(messages))
-	for i, m := range messages {
-		texts[i] = cmp.Or(excerpt.Value(m), `""`)
+	var texts []string
+	for len(messages) > 0 {
+		text, n := cmp.Or(excerpt.Value(messages[0]), `""`), consecutive(messages)
+		if n > 1 {
+			text += ".." + messages[n-1]
+		}
+		texts, messages = append(texts, text), messages[max(n, 1):]
 	}
 	return "[" + excerpt.Message(strings.Join(texts, " ")) + "]"
+}
+
+// consecutive counts the first messages that are the names of consecutive offsets.
+func consecutive(messages []string) (n int) {
+	first, err := strconv.Atoi(strings.TrimPrefix(messages[0], "f"))
+	for err == nil && n < len(messages) && messages[n] == FillingName(first+n) {
+		n++
+	}
+	return n
 }
 
 // IsContiguous reports whether the view has one message for each of its offsets.

@@ -56,11 +56,15 @@ func (r *run) endAfterLateStop() error {
 	if err := r.crash(client.Subject, false); err != nil {
 		return err
 	}
-	_, err := r.must(adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false)})
-	if err != nil {
+	request := adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false)}
+	t, listed := r.outcomesOfCrashNow()
+	_, err := r.must(request)
+	if err == errViolated {
+		return r.afterFailedRecovery(request, t)
+	} else if err != nil {
 		return err
 	}
-	if t, listed := r.outcomesOfCrashNow(); listed {
+	if listed {
 		_, err = r.check(client.Subject, t)
 	} else {
 		err = r.checkAgainstLatestView()
@@ -120,14 +124,14 @@ func (r *run) checkAgainstLatestView() error {
 	return r.checkReads(client.Subject, v)
 }
 
-// sinceCheckpoint returns the view at the case's latest checkpoint or install before the current step, and every message
-// that the log has had since.
+// sinceCheckpoint returns the view at the case's start, or at its latest checkpoint or install before the current step, and
+// every message that the log has had since.
 func (r *run) sinceCheckpoint() (checkpointed judge.View, messages []string) {
 	for i, s := range r.Steps[:r.step+1] {
 		for _, o := range s.Ops {
 			messages = append(messages, o.Messages...)
 		}
-		if i < r.step && (s.Action == vectors.Checkpoint || s.Action == vectors.Install) {
+		if i < r.step && (i == 0 || s.Action == vectors.Checkpoint || s.Action == vectors.Install) {
 			checkpointed = judge.ViewOf(s.Outcomes[0])
 			messages = slices.Clone(checkpointed.Messages)
 		}

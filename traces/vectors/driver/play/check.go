@@ -24,9 +24,14 @@ func (r *run) stop(g vectors.Guarantee, symptom, expected, found string) error {
 	return errViolated
 }
 
-// failed records a request that should have succeeded.
+// failed records a request that should have succeeded, and ends the run.
 func (r *run) failed(request adapter.Request, reply adapter.Reply) error {
-	return r.stop(vectors.Opens, fmt.Sprintf("the request %s fails", request.Do), "ok", client.ResultText(reply))
+	r.noteFailed(request, reply)
+	return errViolated
+}
+
+func (r *run) noteFailed(request adapter.Request, reply adapter.Reply) {
+	r.note(vectors.Opens, fmt.Sprintf("the request %s fails", request.Do), "ok", client.ResultText(reply))
 }
 
 // checkReply compares the reply to an op with the expected one.
@@ -99,6 +104,9 @@ func (r *run) check(replica int, t judge.Table) (*vectors.Outcome, error) {
 		}
 		return nil, err
 	}
+	if log := r.variant.segments; log != nil && r.step == 0 {
+		r.recoveredSegments = len(log.Rolls) + 1
+	}
 	r.noteNeeds(outcome, t, v)
 	return outcome, r.checkReads(replica, v)
 }
@@ -170,6 +178,9 @@ func (r *run) viewIn(reply adapter.Reply) (judge.View, error) {
 // readsFrom reports whether the run reads from an offset after the current step. A run without a fault reads from every
 // offset after each step. The other runs do that at their end, and otherwise read only at both ends of the log.
 func (r *run) readsFrom(offset int, v judge.View) bool {
+	if r.variant.segments != nil {
+		return r.readsSegmentFrom(offset, v)
+	}
 	faultless, atEnd := r.plan.Step == 0, r.step == len(r.Steps)-1
 	return faultless || atEnd || offset == v.Start-1 || offset == v.End-1
 }

@@ -2,6 +2,7 @@ package play
 
 import (
 	"context"
+	"path"
 	"slices"
 
 	"purgelab/traces/vectors"
@@ -26,6 +27,9 @@ type evidence struct {
 	rolled, freed bool
 	// freedWithFaults is set if a step that gets faults has unlinked one.
 	freedWithFaults bool
+	// recoveredSegments is the number of segments whose messages a recovery has served, and unlinked the most files of one
+	// kind that a removal has freed on those.
+	recoveredSegments, unlinked int
 	// rolledFilling is set if an op or a checkpoint has created a file in a run on a filling.
 	rolledFilling bool
 	// overdrawn is set if the full disk has taken a store to a mapping without room for it.
@@ -57,17 +61,28 @@ func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) b
 
 // noteFiles takes note of a request that has rolled a segment, or freed one. A log may free it in a later checkpoint.
 func (r *run) noteFiles(q adapter.Request, seen inject.Observation) {
-	removes := q.Op != nil && q.Op.Kind.Removes()
-	r.removed = r.removed || removes
+	removes, created := q.Op != nil && q.Op.Kind.Removes(), len(seen.Created) > 0
+	if removes {
+		r.gone = map[string]int{}
+	}
 	if q.Op != nil && q.Op.Kind == vectors.Append && (len(r.shown.Messages) > 0 || r.variant.Filling != nil) {
-		r.rolled = r.rolled || seen.CreatedFile
+		r.rolled = r.rolled || created
 	}
 	if r.variant.Filling != nil && (q.Op != nil || q.Do == adapter.Checkpoint) {
-		r.rolledFilling = r.rolledFilling || seen.CreatedFile
+		r.rolledFilling = r.rolledFilling || created
 	}
-	if seen.FreedFile && (removes || r.removed && q.Do == adapter.Checkpoint) {
-		r.freed = true
-		r.freedWithFaults = r.freedWithFaults || r.Steps[r.step].FaultsPerRun() > 0
+	if len(seen.Freed) == 0 || !removes && (r.gone == nil || q.Do != adapter.Checkpoint) {
+		return
+	}
+	r.freed = true
+	r.freedWithFaults = r.freedWithFaults || r.Steps[r.step].FaultsPerRun() > 0
+	if r.variant.segments == nil {
+		return
+	}
+	for _, file := range seen.Freed {
+		kind := path.Ext(inject.FilePattern(file)) // a segment may have an index of the same name
+		r.gone[kind]++
+		r.unlinked = max(r.unlinked, r.gone[kind])
 	}
 }
 

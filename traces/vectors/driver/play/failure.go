@@ -63,7 +63,7 @@ type Failure struct {
 // rank orders failures by the faults that they need.
 func (f Failure) rank() int {
 	switch {
-	case f.Fault == noFault:
+	case f.Fault == NoFault:
 		return 0
 	case f.OnlyPOSIX, f.Assumption != "":
 		return 7
@@ -84,7 +84,7 @@ func (f Failure) rank() int {
 // Plainer orders the failures that need fewer faults first, and then the shorter ones.
 func Plainer(a, b Failure) int {
 	return cmp.Or(
-		cmp.Compare(a.rank(), b.rank()), compareBools(a.Variant.Filling != nil, b.Variant.Filling != nil),
+		cmp.Compare(a.rank(), b.rank()), compareBools(a.Variant.filled(), b.Variant.filled()),
 		cmp.Compare(a.Step, b.Step), cmp.Compare(a.Case, b.Case),
 		compareBools(a.Finding.secondary, b.Finding.secondary),
 		cmp.Compare(slices.Index(guarantees, a.Guarantee), slices.Index(guarantees, b.Guarantee)),
@@ -106,7 +106,7 @@ func compareBools(a, b bool) int {
 
 // The Fault of a failure that needs none within a step.
 const (
-	noFault               = "none"
+	NoFault               = "none"
 	CrashBetweenSteps     = "crash-between-steps"
 	PowerLossBetweenSteps = "power-loss-between-steps"
 )
@@ -131,7 +131,7 @@ func (r *run) failure(f Finding) Failure {
 			out.FailedFsync = fmt.Sprintf("%s, in %s", x.Reply.Call, client.RequestName(x.Request))
 		}
 	}
-	losses := powerloss.Describe(DiskRequests(out.Story))
+	losses := powerloss.Describe(DiskRequests(out.Story), r.injector.NeverReads)
 	out.Lost, out.Dropped, out.Fsyncs, out.NoFsyncInTime = losses.Lost, losses.Dropped, losses.Missing, losses.NoFsyncInTime
 	out.Conditions, out.Fault = r.conditions(out.Story)
 	if r.plan.Armed {
@@ -180,7 +180,7 @@ func (r *run) conditions(story []Exchange) (text, name string) {
 }
 
 func conditionsBetweenSteps(story []Exchange) (text, name string) {
-	text, name = "without a fault", noFault
+	text, name = "without a fault", NoFault
 	for _, x := range story {
 		if x.Request.Do == adapter.Crash && *x.Request.Power {
 			return "after a power loss between steps", PowerLossBetweenSteps

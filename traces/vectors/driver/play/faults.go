@@ -89,6 +89,8 @@ type Plan struct {
 	messageBytes int
 	free         int64
 	mustFree     bool
+	// removesFirst is set if it removes half of its messages before the disk fills.
+	removesFirst bool
 }
 
 // A Detour is another way to go on after a fault. The usual way repeats the request, which can repair the damage.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver/fill"
 	"purgelab/traces/vectors/driver/inject"
@@ -110,7 +111,7 @@ func (s *schedule) filledRunners(unfilled []*caseRunner, covered coveredClasses)
 	}
 	on := func(f *fill.Filling, chosen []*caseRunner) (runners []*caseRunner) {
 		for _, c := range chosen {
-			runner := newCaseRunner(c.Case, c.caseResult, Variant{c.variant.posix, f}, s.declared, s.options)
+			runner := newCaseRunner(c.Case, c.caseResult, Variant{posix: c.variant.posix, Filling: f}, s.declared, s.options)
 			runner.unfilled, runner.unfilledClasses = c, covered[byNeighbours]
 			runner.faultless = slices.Clone(c.faultless)
 			runners = append(runners, runner)
@@ -126,9 +127,14 @@ func (s *schedule) filledRunners(unfilled []*caseRunner, covered coveredClasses)
 	return [][]*caseRunner{on(s.Filling, onFullest), on(s.Filling.Without(1), withRoom)}
 }
 
-// repeatsUnfilled reports whether the runs without a filling have had the target's kind of call.
+// repeatsUnfilled reports whether earlier runs, which cost less, have had the target's kind of call. A call that removes
+// or replaces a file can harm the other segments, so it is never left out where the log keeps those.
 func (c *caseRunner) repeatsUnfilled(t target) bool {
-	return c.unfilled != nil && (t.plan.Long != "" || c.unfilledClasses[t.classes[byNeighbours]])
+	removes := slices.Contains([]string{powerfs.Unlink, powerfs.Rmdir, powerfs.Rename, powerfs.Truncate}, t.plan.targets[0].Kind)
+	if c.unfilledClasses == nil || c.variant.segments != nil && removes {
+		return false
+	}
+	return t.plan.Long != "" || c.unfilledClasses[t.classes[byNeighbours]]
 }
 
 // makesSameCalls reports whether a step has made the given calls, apart from the numbers of its files.

@@ -21,6 +21,8 @@ type Finding struct {
 	secondary bool
 	// Blamed is FailedFsync or TornWrites if the finding needs the disk of that guarantee, and otherwise empty.
 	Blamed vectors.Guarantee
+	// Reopening is set if a recovery has failed.
+	Reopening Reopening
 	// losesAppend is set if the finding also violates DurableAppends, although it counts under another guarantee.
 	losesAppend bool
 }
@@ -29,7 +31,7 @@ func (f Finding) reportedAs() vectors.Guarantee { return cmp.Or(f.Blamed, f.Guar
 
 // SameAs reports whether two runs have failed in the same way.
 func (f Finding) SameAs(g Finding) bool {
-	return f.Step == g.Step && f.Guarantee == g.Guarantee && f.Symptom == g.Symptom
+	return f.Step == g.Step && f.Guarantee == g.Guarantee && f.Symptom == g.Symptom && f.Reopening == g.Reopening
 }
 
 // ErrorPattern returns the log's own error without its numbers, paths and quoted values, or "" for a wrong view.

@@ -34,8 +34,8 @@ const (
 	appendWithRoom // gives the space back first
 )
 
-// A fullCase stores some messages and a checkpoint, fills the disk, and takes its steps. It then gives the space back,
-// restarts the log, and appends.
+// A fullCase stores some messages, may remove half of them, checkpoints, fills the disk, and takes its steps. It then gives
+// the space back, restarts the log, and appends.
 type fullCase struct {
 	steps []fullStep
 	// atOnce leaves those messages out, so that a log on a filling needs its next segment.
@@ -63,18 +63,18 @@ func casesOnAFullDisk(suite string, declared client.Declaration) (cases []Case) 
 		case slices.Contains(full.steps, moveBookmark) && !declared.Has(adapter.Bookmarks):
 		default:
 			steps := make([]vectors.Step, len(full.steps)+3) // with the creation, the messages and the end
-			cases = append(cases, Case{fmt.Sprintf("%s-full-%d", suite, i+1), &vectors.Case{Suite: suite, Steps: steps}, &fullCases[i]})
+			cases = append(cases, Case{Name: fmt.Sprintf("%s-full-%d", suite, i+1), Case: &vectors.Case{Suite: suite, Steps: steps}, full: &fullCases[i]})
 		}
 	}
 	return cases
 }
 
-// fillDisks runs each of these cases, on the filling if the log has one.
-func (s *schedule) fillDisks(ctx context.Context) error {
+// fillDisks runs each of these cases.
+func (s *schedule) fillDisks(ctx context.Context, v Variant) error {
 	var runners []*caseRunner
 	for i, c := range s.cases {
 		if c.full != nil {
-			runners = append(runners, newCaseRunner(c, s.results[i], Variant{Filling: s.Filling}, s.declared, s.options))
+			runners = append(runners, newCaseRunner(c, s.results[i], v, s.declared, s.options))
 		}
 	}
 	progress := s.newProgress("on a full disk", len(runners))
@@ -84,12 +84,21 @@ func (s *schedule) fillDisks(ctx context.Context) error {
 	})
 }
 
-// fillDisk runs a case with room, without any, and with one page, which lets a request fail at a later call.
-func (c *caseRunner) fillDisk(ctx context.Context) (err error) {
+// fillDisk runs a case without an earlier removal, and with one, which the full disk may undo. That removal can leave
+// room for the next, so it does not replace the other runs. On a filling, it would leave nothing to free.
+func (c *caseRunner) fillDisk(ctx context.Context) error {
 	c.begun = true
+	if err := c.runOnFullDisks(ctx, false); err != nil || c.full.atOnce || c.variant.Filling != nil {
+		return err
+	}
+	return c.runOnFullDisks(ctx, true)
+}
+
+// runOnFullDisks runs a case with room, without any, and with one page, which lets a request fail at a later call.
+func (c *caseRunner) runOnFullDisks(ctx context.Context, removesFirst bool) (err error) {
 	var control *run
 	for _, bytes := range fullMessageBytes {
-		control, err = c.run(ctx, Plan{Fault: ProcessCrash, messageBytes: bytes}, nil)
+		control, err = c.run(ctx, Plan{Fault: ProcessCrash, messageBytes: bytes, removesFirst: removesFirst}, nil)
 		if err != nil || !control.refusedFirst(func(adapter.Op) bool { return true }) {
 			break
 		}
@@ -99,7 +108,9 @@ func (c *caseRunner) fillDisk(ctx context.Context) (err error) {
 		return err
 	}
 	for _, free := range []int64{0, powerfs.PageSize} {
-		r, err := c.run(ctx, Plan{Fault: FullDisk, messageBytes: control.plan.messageBytes, free: free, mustFree: control.freedSpace}, nil)
+		p := control.plan
+		p.Fault, p.free, p.mustFree = FullDisk, free, control.freedSpace
+		r, err := c.run(ctx, p, nil)
 		if err != nil {
 			return err
 		}

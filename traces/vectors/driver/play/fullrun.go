@@ -16,7 +16,7 @@ import (
 var fullMessageBytes = []int{3000, 300, 30, 6}
 
 const (
-	// storedMessages is the number of messages before the disk fills.
+	// storedMessages is the number of messages that the log has got when the disk fills.
 	storedMessages = 24
 	// These end the appends of a log that has preallocated their room.
 	maxBytesWhenFull, maxAppendsWhenFull = 48_000, 400
@@ -41,6 +41,8 @@ type fullRun struct {
 	acknowledged, durable struct{ start, end int }
 	removal               *vectors.Op // the one that has been sent, if any
 	cut                   int         // its offset
+	earlierCut            int         // that of the removal before the disk has filled, or 0
+	generation            vectors.Int
 	removalAcknowledged   bool
 	bookmarks             []int // the allowed ones
 }
@@ -69,8 +71,12 @@ func (r *run) takeFullCase() error {
 
 // prepare stores what the disk holds when it fills.
 func (f *fullRun) prepare() (err error) {
-	for i := 0; i < storedMessages && !f.full.atOnce && err == nil; i++ {
-		_, err = f.append()
+	switch {
+	case f.full.atOnce:
+	case f.plan.removesFirst:
+		err = f.storeAndRemove()
+	default:
+		err = f.store(storedMessages)
 	}
 	if err == nil && slices.Contains(f.full.steps, moveBookmark) {
 		err = f.storeBookmark(1)
@@ -86,6 +92,39 @@ func (f *fullRun) prepare() (err error) {
 		_, err = f.limit(used + f.plan.free)
 	}
 	return err
+}
+
+func (f *fullRun) store(messages int) (err error) {
+	for i := 0; i < messages && err == nil; i++ {
+		_, err = f.append()
+	}
+	return err
+}
+
+// storeAndRemove stores the messages, and removes the first half. A purge must precede the second half.
+func (f *fullRun) storeAndRemove() error {
+	const half = storedMessages / 2
+	before, after := storedMessages, 0
+	if f.Suite == vectors.PurgeSuite {
+		before, after = half, half
+	}
+	if err := f.store(before); err != nil {
+		return err
+	}
+	f.planRemoval(half)
+	if _, err := f.sendRemoval(); err != nil {
+		return err
+	}
+	f.earlierCut, f.generation, f.removal, f.removalAcknowledged = f.cut, f.removal.Generation, nil, false
+	return f.store(after)
+}
+
+// planRemoval sets the op that removes the messages below an offset.
+func (f *fullRun) planRemoval(cut int) {
+	f.cut, f.removal = cut, &vectors.Op{Kind: vectors.DeleteRecords, Offset: vectors.Int(cut)}
+	if f.Suite == vectors.PurgeSuite {
+		f.removal = &vectors.Op{Kind: vectors.Purge, Generation: f.generation + 1}
+	}
 }
 
 // limit sets the capacity of the disk, and returns the bytes that are in use.
@@ -122,7 +161,7 @@ func (f *fullRun) take(step fullStep) (err error) {
 	case appendWithRoom:
 		_, err = f.append()
 	case removeHalf:
-		err = f.remove(len(f.messages) / 2)
+		err = f.remove((f.earlierCut + len(f.messages)) / 2)
 	case removeAll:
 		err = f.remove(len(f.messages))
 	case moveBookmark:
@@ -211,9 +250,13 @@ func (f *fullRun) checkpoint() error {
 	return err
 }
 
+// storeBookmark counts its offset from the first message that the log has.
 func (f *fullRun) storeBookmark(offset int) error {
+	if f.Suite == vectors.DeleteRecordsSuite {
+		offset += f.earlierCut
+	}
 	f.bookmarks = append(f.bookmarks, offset)
-	reply, err := f.apply(vectors.Op{Kind: vectors.StoreBookmark, Offset: vectors.Int(offset)})
+	reply, err := f.apply(vectors.Op{Kind: vectors.StoreBookmark, Generation: f.generation, Offset: vectors.Int(offset)})
 	if err != nil || reply.Result != adapter.OK {
 		return err
 	}
@@ -226,10 +269,7 @@ func (f *fullRun) storeBookmark(offset int) error {
 
 // remove removes the messages below an offset, and lets the log clean up in a checkpoint.
 func (f *fullRun) remove(cut int) error {
-	f.cut, f.removal = cut, &vectors.Op{Kind: vectors.DeleteRecords, Offset: vectors.Int(cut)}
-	if f.Suite == vectors.PurgeSuite {
-		f.removal = &vectors.Op{Kind: vectors.Purge, Generation: 1}
-	}
+	f.planRemoval(cut)
 	before, err := f.limit(f.capacity)
 	if err != nil {
 		return err
@@ -310,6 +350,8 @@ func (f *fullRun) check(restarted bool) error {
 	v := shown
 	if f.removal != nil && f.removal.Kind == vectors.Purge && (v.End == 0 || f.cut < len(f.messages) && v.Has(f.messages[f.cut])) {
 		v.Start, v.End = v.Start+f.cut, v.End+f.cut
+	} else if f.Suite == vectors.PurgeSuite {
+		v.Start, v.End = v.Start+f.earlierCut, v.End+f.earlierCut
 	}
 	if f.unsettled != "" && v.End == len(f.messages)+1 {
 		f.messages, f.unsettled = append(f.messages, f.unsettled), ""
@@ -321,7 +363,7 @@ func (f *fullRun) check(restarted bool) error {
 	if v.End < len(f.messages) && !f.behind {
 		f.messages, f.unsettled = f.messages[:v.End], ""
 		if f.cut > v.End { // the removal was not durable either
-			f.cut, f.removal = 0, nil
+			f.cut, f.removal = f.earlierCut, nil
 		}
 	}
 	return nil
@@ -351,7 +393,7 @@ func (f *fullRun) compare(v, shown judge.View, restarted bool) error {
 	if v.Start < a.start && f.removalAcknowledged {
 		note(vectors.DurableRemoval)
 	}
-	if 0 < v.Start && v.Start < f.cut && !f.inexact {
+	if f.earlierCut < v.Start && v.Start < f.cut && !f.inexact {
 		note(vectors.AtomicRemoval)
 	}
 	return nil

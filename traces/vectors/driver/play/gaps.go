@@ -27,7 +27,7 @@ type FillingSize struct {
 	Bytes    int `json:"bytes"`
 }
 
-// addGaps sets NotTested and Filling.
+// addGaps says what the runs have not reached, and whether that leaves the verdict open.
 func (r *Outcome) addGaps(s *schedule) {
 	add := func(name, summary, format string, args ...any) {
 		r.NotTested = append(r.NotTested, Gap{name, fmt.Sprintf(format, args...), summary})
@@ -59,7 +59,7 @@ func (r *Outcome) addGaps(s *schedule) {
 	if r.NeverRolled {
 		add("segment-roll", "no append has created a further file", "a new segment: %s", cmp.Or(unfilled, "no chosen case has enough messages"))
 	} else if unfilled != "" {
-		add("segment-roll", "no segment was filled", "a full segment: %s", unfilled)
+		add("segment-roll", "no case has begun on a full segment", "a full segment: %s", unfilled)
 	}
 	if r.NeverFreed {
 		add("segment-removal", "no removal has freed a file", "the removal of a segment: no removal has unlinked a file, and no checkpoint after one")
@@ -67,4 +67,5 @@ func (r *Outcome) addGaps(s *schedule) {
 		add("segment-removal", "no fault has fallen in the removal of a file",
 			"faults in the removal of a segment: the chosen cases have none in the steps that unlink a file")
 	}
+	r.addSegments(s)
 }

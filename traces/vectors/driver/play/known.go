@@ -34,7 +34,17 @@ func (f Failure) entry() knownFailure {
 	if k.guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
 		k.guarantee = f.Finding.Guarantee
 	}
+	if f.Finding.Reopening == OpensIntact { // its line must not excuse a log that stays closed
+		k.symptom += ", but only once"
+	}
 	return k
+}
+
+// entries returns the lines that match a failure. A log that may stay closed may also fail only once.
+func (f Failure) entries() []knownFailure {
+	lasting := f
+	lasting.Finding.Reopening = NotReopened
+	return []knownFailure{f.entry(), lasting.entry()}
 }
 
 func (k knownFailure) String() string {
@@ -127,10 +137,10 @@ func (k Known) withoutFaults() Known {
 
 // faultVaries reports whether another run may attribute the failure to another fault of the same step. The calls of
 // threads have no fixed order, and a filling changes the calls.
-func (f Failure) faultVaries() bool { return f.Concurrent || f.Variant.Filling != nil }
+func (f Failure) faultVaries() bool { return f.Concurrent || f.Variant.filled() }
 
 func (o Options) isNew(f Failure) bool {
-	known := o.Known[f.entry()] || f.faultVaries() && o.knownSteps[f.entry().withoutFault()]
+	known := slices.ContainsFunc(f.entries(), func(k knownFailure) bool { return o.Known[k] || f.faultVaries() && o.knownSteps[k.withoutFault()] })
 	return !known && !slices.Contains(o.Waive, f.Guarantee)
 }
 
@@ -139,16 +149,18 @@ func (o Options) needsAttribution(f Failure) bool {
 	if f.taken || f.Call == "" || f.faultVaries() || slices.Contains(o.Waive, f.Guarantee) {
 		return false
 	}
-	return o.ListsFailures || o.isNew(f) && o.knownSteps[f.entry().withoutFault()]
+	return o.ListsFailures || o.isNew(f) && slices.ContainsFunc(f.entries(), func(k knownFailure) bool { return o.knownSteps[k.withoutFault()] })
 }
 
 // notSeen counts the known failures of the given cases that are not among failures.
 func (k Known) notSeen(failures []Failure, cases map[string]bool) int {
 	left, varying := maps.Clone(k), Known{}
 	for _, f := range failures {
-		delete(left, f.entry())
-		if f.faultVaries() {
-			varying[f.entry().withoutFault()] = true
+		for _, entry := range f.entries() {
+			delete(left, entry)
+			if f.faultVaries() {
+				varying[entry.withoutFault()] = true
+			}
 		}
 	}
 	maps.DeleteFunc(left, func(entry knownFailure, _ bool) bool { return varying[entry.withoutFault()] || !cases[entry.caseName] })

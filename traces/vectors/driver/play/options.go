@@ -20,7 +20,7 @@ type Options struct {
 	POSIX bool
 	// FailFast ends the run at the first failure that is neither waived nor known.
 	FailFast bool
-	// FullDisk adds the cases on a full disk. It needs the feature FullDisk or Directory.
+	// FullDisk adds the cases on a full disk, unless the run has some of them. It needs the feature FullDisk or Directory.
 	FullDisk bool
 	// SegmentLimit is the size in bytes of the largest segment that the driver fills. Zero means DefaultSegmentLimit.
 	SegmentLimit int

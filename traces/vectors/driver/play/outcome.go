@@ -43,6 +43,9 @@ type Outcome struct {
 	Interrupted bool `json:"interrupted,omitempty"`
 	// Filling describes the messages after which some runs have begun, so that a segment rolls.
 	Filling *FillingSize `json:"filling,omitempty"`
+	// SegmentsRead is the most segments that a recovery has read, and SegmentsUnlinked the most that a removal has unlinked.
+	SegmentsRead     int `json:"segments_read,omitempty"`
+	SegmentsUnlinked int `json:"segments_unlinked,omitempty"`
 	// NotTested lists what the run has not reached.
 	NotTested []Gap `json:"not_tested,omitempty"`
 	// NeverRolled is set if no append to a log with messages has created a file on the driver's disk, and NeverFreed
@@ -113,6 +116,8 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 		case result.leftOut:
 			r.LeftOut++
 			continue
+		case result.inapplicable:
+			continue
 		case !result.begun:
 			notRun++
 			continue
@@ -171,7 +176,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	case interrupted:
 		r.Undecided = append(r.Undecided, "the run was interrupted")
 	case s.stopped() != nil:
-		r.Undecided = append(r.Undecided, afterTimeouts(notRun))
+		r.Undecided = append(r.Undecided, afterUndecided(notRun))
 	default:
 		r.Fixed = o.Known.notSeen(r.Failures, ran)
 		r.addDoubts(faultsRemoval(cases, results))
@@ -205,11 +210,11 @@ func (r *Outcome) addCase(result *caseResult) {
 	}
 }
 
-func afterTimeouts(notRun int) string {
+func afterUndecided(notRun int) string {
 	if notRun == 0 {
-		return fmt.Sprintf("the run has ended after %d timeouts", maxTimeouts)
+		return fmt.Sprintf("the run has ended after %d undecided cases", maxUndecided)
 	}
-	return fmt.Sprintf("%d of the cases did not run after %d timeouts", notRun, maxTimeouts)
+	return fmt.Sprintf("%d of the cases did not run after %d undecided ones", notRun, maxUndecided)
 }
 
 func fileSystem(declared client.Declaration, o Options) string {
@@ -284,11 +289,15 @@ func messagesBefore(c Case, step int) int { return len(c.Steps[step-1].Outcomes[
 // addDoubts adds the reasons for which the absence of failures would not mean a pass.
 func (r *Outcome) addDoubts(removals bool) {
 	doubt := func(format string, args ...any) { r.Undecided = append(r.Undecided, fmt.Sprintf(format, args...)) }
-	if r.Cases == 0 {
+	if r.Cases == 0 && r.LeftOut > 0 {
 		doubt("every case needs the feature %s", adapter.Recreation)
+	} else if r.Cases == 0 {
+		doubt("no chosen case applies to the segments of this log")
 	}
+	runs := func(f *Fault) int { return r.Faults[slices.Index(faults, f)].Runs }
 	for i, f := range r.Faults {
-		if f.Missing == "" && f.Runs == 0 && faults[i].AtCall != "" && removals {
+		reached := f.Runs > 0 || faults[i] == ProcessCrash && runs(CrashThenPowerLoss) > 0 // costly segments get only the latter
+		if f.Missing == "" && !reached && faults[i].AtCall != "" && removals {
 			doubt(`the adapter declares %s, but no run has reached the fault %s`, faults[i].needs[0], f.Fault)
 		}
 	}

@@ -16,7 +16,7 @@ func (r *run) crash(replica int, power bool) error {
 func (r *run) createSubject() error {
 	fault := r.fault()
 	switch {
-	case r.variant.Filling != nil: // the log has taken the filling before, so a failure is no error of the adapter
+	case r.variant.filled(): // the log has taken the filling before, so a failure is no error of the adapter
 		_, err := r.must(adapter.Request{Do: adapter.Create, Suite: r.Suite})
 		return err
 	case fault == nil:
@@ -51,6 +51,8 @@ func (r *run) recover(t judge.Table, fault *adapter.Fault) error {
 	request := adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false), Fault: fault}
 	reply, err := r.ask(request)
 	switch {
+	case err == errViolated: // the adapter has exited
+		return r.afterFailedRecovery(request, t)
 	case err != nil:
 		return err
 	case r.needsRestart(fault, reply), reply.Reached && reply.Result != adapter.OK:
@@ -60,7 +62,8 @@ func (r *run) recover(t judge.Table, fault *adapter.Fault) error {
 		r.recoveryUndone = r.lastCrash.Loss != nil && len(r.lastCrash.Loss.Lost) > 0
 		return r.recover(t, nil)
 	case reply.Result != adapter.OK:
-		return r.failed(request, reply)
+		r.noteFailed(request, reply)
+		return r.afterFailedRecovery(request, t)
 	}
 	err = r.resume(t, r.declared.Has(adapter.Replays))
 	r.recoveries = append(r.recoveries, r.shown.String())

@@ -46,7 +46,7 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 	}
 	told := reply
 	told.View = nil // it may have a filling
-	r.story = append(r.story, Exchange{Request: request, Reply: told})
+	r.story = append(r.story, Exchange{Request: request, Reply: told, segments: r.variant.segments})
 	r.observe(request, reply, seen)
 	if violated {
 		r.note(violation.Guarantee, violation.Symptom, violation.Expected, violation.Found)
@@ -102,6 +102,7 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen inject.
 		return
 	}
 	x.Aftermath, x.firstCall, x.NoRoom = seen.Aftermath, seen.FirstCall, seen.NoRoom
+	x.written = seen.Written
 	if reply.Reached {
 		x.Hit, x.Acknowledged, x.Order = seen.Hit, seen.Acknowledged, seen.Order
 	}
@@ -119,6 +120,9 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen inject.
 		r.acknowledged = true
 		if request.Fault.Kind == adapter.ErrorAtCall && r.declared.Has(adapter.PowerLoss) {
 			r.offer(LosePowerAtOnce)
+			if r.variant.segments != nil { // a power loss can undo the unlinks that have left a gap
+				r.offer(restartAtOnce)
+			}
 		}
 	}
 	r.assumesTear = r.assumesTear || seen.Aftermath.Loss != nil && seen.Aftermath.Loss.Assumption != ""

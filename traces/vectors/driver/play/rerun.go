@@ -3,7 +3,6 @@ package play
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -55,7 +54,7 @@ func (x *Rerunner) Err() error { return x.err }
 
 // FatalError returns the error that ends all runs. A timeout ends only the search for causes.
 func (x *Rerunner) FatalError() error {
-	if _, late := errors.AsType[*client.TimeoutError](x.err); late {
+	if client.LeavesUndecided(x.err) {
 		return nil
 	}
 	return x.err

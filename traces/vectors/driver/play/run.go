@@ -27,6 +27,8 @@ type run struct {
 	log  inject.Injector // that of the case, as the variant wraps it
 	plan Plan
 	step int // the current one
+	// studies is set in the first run of a case. See inject.Setup.
+	studies bool
 
 	journal []adapter.Op // the committed ops, as the driver numbers them
 	pending []adapter.Op // those that the replica lacks
@@ -77,7 +79,8 @@ type run struct {
 	assumesTear    bool              // a power loss has torn a write where ext4 does that only under an assumption
 	transcript     []inject.SentRequest
 	lastCrash      powerfs.Aftermath // what the latest crash has left
-	removed        bool              // the replica has been sent a removal
+	// gone counts the files that the latest removal and its checkpoints have unlinked, by extension. It is nil before one.
+	gone map[string]int
 }
 
 // run makes one run. explained holds the findings that it need not show again.
@@ -86,10 +89,11 @@ func (c *caseRunner) run(ctx context.Context, p Plan, explained []Finding) (*run
 	r := &run{caseRunner: c, ctx: ctx, plan: p, explained: explained, journal: []adapter.Op{}, stepCalls: make([][]inject.CallID, len(c.Steps))}
 	r.log = c.variant.wrap(c.injector)
 	setup := inject.Setup{Padding: p.Padding(), Surveys: p.surveys, Repair: p.Repair}
-	setup.Studies = !p.Armed && p.Step == 0 && p.Fault == ProcessCrash
+	r.studies = !p.Armed && p.Step == 0 && p.Fault == ProcessCrash
+	setup.Studies = r.studies
 	r.log.Begin(setup)
 	err := r.takeSteps()
-	if _, late := errors.AsType[*client.TimeoutError](err); late {
+	if client.LeavesUndecided(err) {
 		return r, fmt.Errorf("step %d: %w; the requests were: %s", r.step, err, storyText(r.story))
 	}
 	r.stopped = err == errViolated
@@ -106,6 +110,9 @@ func (r *run) takeSteps() (err error) {
 	}
 	for i := 0; i < len(r.Steps) && err == nil; i++ {
 		r.step, r.stepDone = i, false
+		if r.endsEarly() {
+			return errEnded
+		}
 		err = r.take(r.Steps[i])
 	}
 	return err
@@ -164,7 +171,7 @@ func (r *run) take(s vectors.Step) error {
 		return nil // the same run without the fault has checked this step
 	}
 	r.stepDone = true
-	if r.plan.Armed && r.step < len(r.Steps)-1 && r.variant.hasCostlyViews() { // the next recovery gets a view
+	if !r.takesView() {
 		r.shown = judge.ViewOf(r.after[r.step].Outcomes[0])
 		return nil
 	}

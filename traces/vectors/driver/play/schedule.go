@@ -2,8 +2,8 @@
 //
 // Read the files in this order: faults.go defines the faults, target.go lists where they fall in a case, schedule.go
 // orders those of all cases, search.go makes their runs, run.go follows one run, check.go has its replies and views
-// judged, and outcome.go sums up the results. fillcases.go chooses the cases that also run on a filling, and
-// fulldisk.go adds those on a full disk.
+// judged, and outcome.go sums up the results. fillcases.go chooses the cases that also run on a filling,
+// segmentcases.go adds those on several segments, and fulldisk.go those on a full disk.
 package play
 
 import (
@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -21,8 +22,8 @@ import (
 	"purgelab/traces/vectors/driver/inject"
 )
 
-// maxTimeouts is the number of requests without a reply after which no further run begins.
-const maxTimeouts = 3
+// maxUndecided is the number of cases that end without a verdict, as after a timeout, after which no further run begins.
+const maxUndecided = 3
 
 // A schedule orders the runs of all cases, so that the most different faults come first.
 //
@@ -38,16 +39,19 @@ type schedule struct {
 	observe  Observer
 
 	fill.Examination
+	// fewSegments is the log with three segments, and segmentLogs holds that of each case on segments, by its number.
+	fewSegments *fill.Segments
+	segmentLogs [segmentCases + 1]*fill.Segments
 	// classesCovered is set once every class has had its faults, and finished once no target is left.
 	classesCovered, finished bool
 
-	round    int
-	timeouts atomic.Int64
-	failed   atomic.Bool // a new failure has ended the run; see Options.FailFast
+	round     int
+	undecided atomic.Int64
+	failed    atomic.Bool // a new failure has ended the run; see Options.FailFast
 }
 
 var (
-	errStopped = errors.New("a failure or timeouts have ended the runs")
+	errStopped = errors.New("a failure or undecided cases have ended the runs")
 	// errOutdated ends a round whose targets were listed before the log showed its threads, and lack their calls.
 	errOutdated = errors.New("the log has turned out to be concurrent")
 )
@@ -60,8 +64,11 @@ type Observer func(ctx context.Context, rerunner *Rerunner, failures []Failure, 
 // number, unless the run ends early. If ctx ends, Run returns the outcome so far. The Rerunner can repeat its failures.
 func Run(ctx context.Context, injectors []inject.Injector, declared client.Declaration, cases []Case, o Options, observe Observer) (Outcome, *Rerunner, error) {
 	o.knownSteps = o.Known.withoutFaults()
-	if o.FullDisk {
-		cases = slices.Concat(cases, casesOnAFullDisk(cases[0].Suite, declared))
+	cases = slices.Clone(cases)
+	if slices.ContainsFunc(cases, Case.isOnAFullDisk) {
+		o.FullDisk = true
+	} else if o.FullDisk {
+		cases = append(cases, casesOnAFullDisk(cases[0].Suite, declared)...)
 	}
 	s := newSchedule(injectors, declared, cases, o, observe)
 	err := s.run(ctx)
@@ -83,20 +90,23 @@ func newSchedule(injectors []inject.Injector, declared client.Declaration, cases
 	return s
 }
 
-// run returns nil if it has ended early by the options, or after timeouts.
+// run returns nil if it has ended early by the options, or after undecided cases.
 func (s *schedule) run(ctx context.Context) error {
-	err := s.runVariants(ctx, false)
+	err := s.fillDisks(ctx, Variant{}) // they cost least
+	if err == nil {
+		err = s.runVariants(ctx, false)
+	}
 	if err == nil && s.options.POSIX {
 		err = s.runVariants(ctx, true)
 	}
 	if err == errStopped {
 		return nil
 	}
-	s.finished = err == nil && !s.options.Smoke && s.timeouts.Load() == 0
+	s.finished = err == nil && !s.options.Smoke && s.undecided.Load() == 0
 	return err
 }
 
-// runVariants runs all cases on an empty log, and a few on a filling.
+// runVariants runs all cases on an empty log, and a few on a filling and on several segments.
 func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 	s.classesCovered = false
 	runners := s.runners(Variant{posix: posix})
@@ -104,29 +114,36 @@ func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 	if err != nil {
 		return err
 	}
-	if dir, onDisk := s.workers[0].source.(*inject.Directory); onDisk && s.timeouts.Load() == 0 && !posix {
+	if dir, onDisk := s.workers[0].source.(*inject.Directory); onDisk && s.undecided.Load() == 0 && !posix {
 		s.newProgress("filling a segment", 1).step()
 		s.Examination = fill.Examine(ctx, dir, s.cases[0].Suite, cmp.Or(s.options.SegmentLimit, fill.DefaultSegmentLimit))
 	}
 	filled := s.filledRunners(runners, covered)
+	earlier := maps.Clone(covered[byNeighbours])
 	for _, group := range filled {
-		if _, err := s.coverClasses(ctx, group); err != nil {
+		more, err := s.coverClasses(ctx, group)
+		if err != nil {
+			return err
+		}
+		maps.Copy(earlier, more[byNeighbours])
+	}
+	if !posix && s.Filling != nil {
+		if err := s.fillDisks(ctx, Variant{Filling: s.Filling}); err != nil {
 			return err
 		}
 	}
-	if !posix {
-		if err := s.fillDisks(ctx); err != nil {
-			return err
-		}
+	onSegments, err := s.coverSegments(ctx, posix, earlier)
+	if err != nil {
+		return err
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	s.classesCovered = s.timeouts.Load() == 0 && posix == s.options.POSIX
+	s.classesCovered = s.undecided.Load() == 0 && posix == s.options.POSIX
 	if s.options.Smoke {
 		return nil
 	}
-	for _, group := range slices.Insert(filled, 0, runners) {
+	for _, group := range append(slices.Insert(filled, 0, runners), onSegments) {
 		if err := s.runRest(ctx, group); err != nil {
 			return err
 		}
@@ -137,7 +154,7 @@ func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 // runners returns a runner for each case that the adapter supports.
 func (s *schedule) runners(v Variant) (runners []*caseRunner) {
 	for i, c := range s.cases {
-		if !s.results[i].leftOut && c.full == nil {
+		if !s.results[i].leftOut && c.full == nil && c.segments == 0 {
 			runners = append(runners, newCaseRunner(c, s.results[i], v, s.declared, s.options))
 		}
 	}
@@ -161,6 +178,8 @@ func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) 
 	levels, where := runners[0].variant.levels(), ""
 	if runners[0].variant.Filling != nil {
 		where = "on a filled segment, "
+	} else if runners[0].variant.segments != nil {
+		where = "on several segments, "
 	}
 	concurrent := s.workers[0].source.Concurrent()
 	current := func(err error) error {
@@ -275,7 +294,7 @@ func (s *schedule) report(ctx context.Context, c *caseRunner) error {
 }
 
 func (s *schedule) stopped() error {
-	if s.failed.Load() || s.timeouts.Load() >= maxTimeouts {
+	if s.failed.Load() || s.undecided.Load() >= maxUndecided {
 		return errStopped
 	}
 	return nil
@@ -297,9 +316,9 @@ func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work fun
 				c.injector, c.rerunner = x.source, x
 				err := work(ctx, c)
 				err = cmp.Or(s.report(ctx, c), err) // the runs before an error count too
-				switch _, late := errors.AsType[*client.TimeoutError](err); {
-				case late:
-					s.timeouts.Add(1)
+				switch {
+				case client.LeavesUndecided(err):
+					s.undecided.Add(1)
 					c.undecided, c.pending = err.Error(), nil
 				case err == errOutdated:
 					outdated.Store(true)

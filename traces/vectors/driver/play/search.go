@@ -18,11 +18,13 @@ const maxCalls = 5000
 
 // A caseResult is what the runs of one case have found.
 type caseResult struct {
-	leftOut  bool // the case needs a feature that the adapter lacks
-	begun    bool
-	runs     int
-	injected map[*Fault]int
-	blocked  map[blockedFault]bool
+	leftOut bool // the case needs a feature that the adapter lacks
+	// inapplicable is set for a case on several segments that the log has no use for.
+	inapplicable bool
+	begun        bool
+	runs         int
+	injected     map[*Fault]int
+	blocked      map[blockedFault]bool
 	// covered has each call of the case, and is true for those that have had a fault.
 	covered   map[callKey]bool
 	installed int
@@ -60,7 +62,7 @@ type caseRunner struct {
 	messages    []string      // those by which the disk recognizes a record
 	faultless   []Finding     // what the runs without a fault have found
 
-	// On a filling, unfilled is the same case without one, and unfilledClasses holds what all such cases have covered.
+	// On a filling, unfilled is the same case without one, and unfilledClasses holds what cheaper runs have covered.
 	unfilled        *caseRunner
 	unfilledClasses map[string]bool
 
@@ -80,7 +82,7 @@ type caseRunner struct {
 }
 
 func newCaseRunner(c Case, result *caseResult, v Variant, declared client.Declaration, o Options) *caseRunner {
-	if v.Filling != nil {
+	if v.filled() {
 		declared = declared.WithoutPeers()
 	}
 	runner := &caseRunner{caseResult: result, Case: c, variant: v, declared: declared, options: o}

@@ -12,6 +12,7 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/driver/fill"
 	"purgelab/traces/vectors/driver/inject"
 	"purgelab/traces/vectors/driver/powerloss"
 )
@@ -28,6 +29,8 @@ type Exchange struct {
 	Aftermath    powerfs.Aftermath
 	firstCall    int
 	NoRoom       string
+	written      int
+	segments     *fill.Segments // with which a Create fills the log, or nil
 	Hit          *powerfs.Call
 	Order        inject.CallOrder
 	Acknowledged bool
@@ -129,6 +132,10 @@ func (x Exchange) text(current int, purged bool) string {
 	switch {
 	case q.Do == adapter.Apply:
 		what = opText(*q.Op, current, purged)
+	case q.Do == adapter.Create && x.segments != nil && x.segments.Failed():
+		what = "fill the log"
+	case q.Do == adapter.Create && x.segments != nil:
+		what = "fill the log; checkpoint; restart"
 	case q.Do == adapter.Crash && *q.Power:
 		what = "power loss"
 	case q.Do == adapter.Recover && *q.Lost:
@@ -152,6 +159,8 @@ func (x Exchange) text(current int, purged bool) string {
 		return fmt.Sprintf("%s [stops at %s]", what, callName(q.Fault, x.Reply))
 	case x.Reply.Reached:
 		return fmt.Sprintf("%s [%s fails, result %s]", what, callName(q.Fault, x.Reply), cmp.Or(result, "none"))
+	case strings.Contains(x.NoRoom, powerfs.Write+" ") && x.written > 0:
+		return fmt.Sprintf("%s [only %s written, result %s]", what, text.Plural(x.written, "byte"), cmp.Or(result, "none"))
 	case result != adapter.OK && knownResult(result):
 		return fmt.Sprintf("%s [%s]", what, result)
 	}

@@ -35,7 +35,7 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 	}
 	c.pending = []target{{plan: Plan{Fault: PowerLoss}, classes: c.classesOfCase()}}
 	for step := range c.Steps {
-		if c.unfilled != nil && (step == 0 || c.unfilled.makesSameCalls(step, crashes.stepCalls[step])) {
+		if step == 0 && c.variant.filled() || c.unfilled != nil && c.unfilled.makesSameCalls(step, crashes.stepCalls[step]) {
 			continue
 		}
 		targets, err := c.targetsOf(ctx, step)
@@ -161,6 +161,9 @@ func (c *caseRunner) takes(step int, f *Fault) bool {
 	}
 	if s.Action == vectors.Install && !c.declared.Has(adapter.Snapshots) {
 		return false
+	}
+	if f == ProcessCrash && c.variant.costly && c.declared.Has(adapter.PowerLoss) {
+		return false // CrashThenPowerLoss recovers from the same disks
 	}
 	if f != journalLoss {
 		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.Supports(s.Ops[0]))

@@ -2,7 +2,11 @@
 // would have saved them. It sees a run as a list of requests, and knows nothing of what they mean.
 package powerloss
 
-import "purgelab/impl/vfs/powerfs"
+import (
+	"slices"
+
+	"purgelab/impl/vfs/powerfs"
+)
 
 // A Request is one piece of work that a program has done on the disk, or a crash.
 type Request struct {
@@ -59,19 +63,22 @@ type Account struct {
 	NoFsyncInTime bool
 }
 
-// Describe returns the account of a run.
-func Describe(run []Request) (a Account) {
+// Describe returns the account of a run. It leaves out the files that irrelevant selects, which a file system may have to
+// drop along with others, unless a power loss has dropped nothing else.
+func Describe(run []Request, irrelevant func(path string) bool) (a Account) {
 	dropped, inFlight := false, true
 	for at, q := range run {
 		if len(q.Lost()) == 0 {
 			continue
 		}
+		q.Aftermath.Loss = without(q.Aftermath.Loss, irrelevant)
 		a.Lost, a.Dropped = append(a.Lost, q.Lost()...), append(a.Dropped, q.Aftermath.Loss.Dropped...)
 		var work powerfs.Interrupted
 		for _, lost := range q.Lost() {
 			switch o := OriginOf(run[:at], lost.Number); {
 			case o.InFlight:
-				work = powerfs.Interrupted{First: run[at-1].FirstCall, Calls: run[at-1].Done}
+				done := slices.DeleteFunc(slices.Clone(run[at-1].Done), func(c powerfs.Call) bool { return irrelevant(c.Path) })
+				work = powerfs.Interrupted{First: run[at-1].FirstCall, Calls: done}
 				dropped = true
 			case o.Inherited && lost.Fate == powerfs.FsyncFailed: // its own request has tried to fsync it
 			default:
@@ -88,4 +95,21 @@ func Describe(run []Request) (a Account) {
 	}
 	a.NoFsyncInTime = dropped && inFlight && len(a.Missing) == 0
 	return a
+}
+
+// without returns a copy of a loss that lacks the changes of some files, or the loss itself if it has no others.
+func without(loss *powerfs.Loss, omits func(path string) bool) *powerfs.Loss {
+	rest := *loss
+	rest.Lost, rest.Dropped = nil, slices.Clone(loss.Dropped)
+	for _, lost := range loss.Lost {
+		if omits(lost.Path) {
+			rest.Dropped = slices.DeleteFunc(rest.Dropped, func(text string) bool { return text == lost.Text })
+		} else {
+			rest.Lost = append(rest.Lost, lost)
+		}
+	}
+	if len(rest.Lost) == 0 {
+		return loss
+	}
+	return &rest
 }

@@ -2,10 +2,12 @@
 
 A log of checksummed lines, which begins a new file when the last one is full. Without a switch it is correct.
 """
+import contextlib
 import errno
 import json
 import os
 import sys
+import time
 import zlib
 from typing import Any
 
@@ -24,8 +26,29 @@ SWITCHES = {
     "never-deletes": "A deletion removes nothing, and answers with the start 0.",
     "lazy": "Only a checkpoint syncs a record, so appends are not durable.",
     "kills-only": "Nothing is synced, and the adapter declares that. A long record takes several writes.",
+    "ends-at-gap": "The recovery unlinks the segments that follow a missing one.",
+    "keeps-two-more": "With `frees`, a deletion keeps two of the segments that it could unlink.",
+    "writes-diagnostics": "Each start and each op write to a file that nothing reads.",
     "calls-syncfs": "Every fsync is a syncfs.",
+    "needs-fifo": "A deletion makes a FIFO, which the driver's disk lacks.",
+    "tries-fifo": "Each start tries to make a FIFO, and does without.",
+    "needs-new-process": "After a failed start, every later one in the same process fails.",
+    "starts-slowly": "The process takes 0.6 seconds to start.",
+    "leaks": "Each start leaks 8 MiB, and the process exits once it has leaked 512.",
+    "hoards": "The first append allocates 256 MiB, and then hangs.",
     # Bugs.
+    "keeps-last-two": "The recovery unlinks all segments but the last two.",
+    "rolls-once": "Every roll after the first empties the last segment.",
+    "frees-newest-first": "With `ends-at-gap`, a deletion unlinks the newest of its segments first.",
+    "ignores-unlink-error": "With `ends-at-gap`, a deletion goes on after a failed unlink.",
+    "sorts-as-text": "The recovery reads 10.seg before 9.seg.",
+    "reads-a-mebibyte": "The recovery cuts each segment to 1 MiB.",
+    "exits-when-large": "The process exits at each write to a segment of 64 KiB.",
+    "fails-when-large": "Each write to a segment of 64 KiB fails.",
+    "trips-over-empty-file": "The recovery fails on an empty segment or marker, which it removes.",
+    "leaves-two-markers": "With `trips-over-empty-file`, an append holds two markers at once.",
+    "keeps-lock": "A deletion holds a lock file, which no recovery removes.",
+    "forgets-start-at-tear": "A recovery that finds a torn record returns to the start 0.",
     "repairs-in-place": "The recovery renames a torn segment, and writes its intact records to a new one.",
     "ignores-checkpoint-error": "With `lazy`, a checkpoint succeeds although its fsync has failed.",
     "forgets-old-segments": "With `lazy`, a roll does not sync the old segment.",
@@ -46,6 +69,7 @@ SEGMENT_SIZE = int(sys.argv[1])
 ON = frozenset(sys.argv[2:])
 Object = dict[str, Any]
 Record = list[Any]  # the start, the offset of a batch, its messages, and any new generation and bookmark
+leaked: list[bytes] = []
 
 
 def fsync(fd: int) -> None:
@@ -74,7 +98,16 @@ class Log:
         self.directory = directory
         if "leaves-trash" in ON and os.path.exists(directory + "/trash"):
             raise OSError("unknown file")
-        for segment in sorted(int(name.removesuffix(".seg")) for name in os.listdir(directory) if name.endswith(".seg")) or [0]:
+        if "leaks" in ON:
+            leaked.append(b"x" * (8 << 20))
+            if len(leaked) > 64:
+                sys.exit("out of memory")
+        if "tries-fifo" in ON:
+            with contextlib.suppress(OSError):
+                os.mkfifo(directory + "/fifo")
+        if "keeps-lock" in ON and os.path.exists(directory + "/lock"):
+            raise OSError("locked")
+        for segment in self.list_segments():
             self.switch_to(segment)
             self.replay()
         if ON & {"writes-at-open", "erases-when-full"}:
@@ -86,6 +119,34 @@ class Log:
             self.switch_to(self.segment + 1)
         if "strict-tail" in ON and os.fstat(self.fd).st_size == 0:
             self.store(self.start, [])  # a header, so that the first append begins within a page
+        self.sync_directory()
+        self.write_diagnostics()
+
+    def list_segments(self) -> list[int]:
+        names = os.listdir(self.directory)
+        for name in names if "trips-over-empty-file" in ON else []:
+            if name != "0.seg" and os.path.getsize(f"{self.directory}/{name}") == 0:
+                os.unlink(f"{self.directory}/{name}")
+                raise OSError(f"empty file {self.directory}/{name}")
+        segments = sorted(int(name.removesuffix(".seg")) for name in names if name.endswith(".seg")) or [0]
+        while "keeps-last-two" in ON and len(segments) > 2:
+            os.unlink(f"{self.directory}/{segments.pop(0)}.seg")
+        while "ends-at-gap" in ON and segments[-1] - segments[0] >= len(segments):
+            os.unlink(f"{self.directory}/{segments.pop()}.seg")
+        return sorted(segments, key=str) if "sorts-as-text" in ON else segments
+
+    def write_diagnostics(self) -> None:
+        if "writes-diagnostics" in ON:
+            with contextlib.suppress(OSError):
+                with open(self.directory + "/LOG.new", "w") as diagnostics:
+                    diagnostics.write("working")
+                os.rename(self.directory + "/LOG.new", self.directory + "/LOG")
+
+    def hold(self, *names: str) -> None:
+        for name in names:
+            os.close(os.open(f"{self.directory}/{name}", os.O_CREAT))
+        for name in names:
+            os.unlink(f"{self.directory}/{name}")
         self.sync_directory()
 
     def write_note(self) -> None:
@@ -99,12 +160,15 @@ class Log:
 
     def replay(self) -> None:
         data, intact = os.pread(self.fd, os.fstat(self.fd).st_size, 0), 0
-        for line in [] if "empties-at-open" in ON else data.split(b"\n")[:-1]:
+        read = data[: 1 << 20] if "reads-a-mebibyte" in ON else data
+        for line in [] if "empties-at-open" in ON else read.split(b"\n")[:-1]:
             if line[:8] != b"%08x" % zlib.crc32(line[8:]) or len(line) > 8000 and "cuts-long-records" in ON:
                 break
             self.perform(json.loads(line[8:]))
             intact += len(line) + 1
         tail = data[intact:]
+        if tail and "forgets-start-at-tear" in ON:
+            self.start = 0
         if "strict-tail" in ON and b"\0" in tail and any(tail):
             raise OSError("damaged record")
         if tail and "repairs-in-place" in ON:
@@ -148,7 +212,14 @@ class Log:
         record = [start, self.end, batch, *purge_state]
         size = self.end - self.base if "counts" in ON else os.fstat(self.fd).st_size
         rolls = size >= SEGMENT_SIZE or start > self.start and "rolls-at-deletion" in ON
-        if rolls:
+        if size >= 1 << 16 and "exits-when-large" in ON:
+            sys.exit("the index has overflowed")
+        if size >= 1 << 16 and "fails-when-large" in ON:
+            raise OSError("the index is full")
+        if rolls and self.segment > 0 and "rolls-once" in ON:
+            os.ftruncate(self.fd, 0)
+            self.base = self.end
+        elif rolls:
             if "forgets-old-segments" not in ON:
                 self.sync()
             self.switch_to(self.segment + 1)
@@ -177,14 +248,18 @@ class Log:
         self.ends[self.segment] = self.end = offset + len(batch)
 
     def free(self, below: int) -> None:
-        for segment, end in list(self.ends.items())[:-1]:
-            if end > below and "frees-too-much" not in ON:
-                return
+        old = [segment for segment, end in list(self.ends.items())[:-1] if end <= below or "frees-too-much" in ON]
+        old = old[:-2] if "keeps-two-more" in ON else old
+        for segment in reversed(old) if "frees-newest-first" in ON else old:
             path = f"{self.directory}/{segment}.seg"
             if "leaves-trash" in ON:
                 os.rename(path, self.directory + "/trash")
                 path = self.directory + "/trash"
-            os.unlink(path)
+            try:
+                os.unlink(path)
+            except OSError:
+                if "ignores-unlink-error" not in ON:
+                    raise
             del self.ends[segment]
 
     def read(self, offset: int) -> list[str]:
@@ -192,6 +267,11 @@ class Log:
 
     def apply(self, op: Object) -> Object:
         if op["kind"] == "append":
+            if "hoards" in ON:
+                leaked.append(b"x" * (256 << 20))
+                time.sleep(600)
+            if "trips-over-empty-file" in ON:
+                self.hold("marker", *ON & {"leaves-two-markers"})
             longest = max(map(len, op["messages"]))
             if longest > 8000 and "limits-messages" in ON or longest > 1000 and "refuses-pages" in ON:
                 raise OSError("message too long")
@@ -199,6 +279,8 @@ class Log:
                 self.store(self.start, batch)
         elif op["kind"] == "purge" and op["generation"] > self.generation:
             self.store(0, [], op["generation"], -1)
+            if "frees" in ON:
+                self.free(sys.maxsize)
         elif op["kind"] == "storeBookmark" and op["generation"] == self.generation:
             self.store(0, [], self.generation, op["offset"])
         elif op["kind"] == "deleteBookmark":
@@ -210,7 +292,12 @@ class Log:
             if offset > self.start and "never-deletes" not in ON:
                 if "has-ballast" in ON and os.statvfs(self.directory).f_bavail < 2:
                     os.truncate(self.directory + "/ballast", 0)
+                if "needs-fifo" in ON:
+                    os.mkfifo(self.directory + "/fifo")
                 self.store(offset, [])
+                if "keeps-lock" in ON:
+                    self.hold("lock")
+                self.write_diagnostics()
                 if "frees" in ON:
                     self.free(self.start)
             return {"start": self.start}
@@ -218,7 +305,7 @@ class Log:
 
 
 def answer(request: Object) -> Object:
-    global log
+    global log, opening
     if request["do"] == "hello":
         features = ["directory", *ON & {"kills-only"}]
         features += ["survives-errors"] if "keeps-partial-record" in ON else []
@@ -228,7 +315,11 @@ def answer(request: Object) -> Object:
         return {"suites": ["delete-records"], "features": features}
     if request["do"] == "open":
         log = Log()
+        if opening and "needs-new-process" in ON:
+            raise OSError("already opening")
+        opening = True
         log.open(request["dir"])
+        opening = False
     elif request["do"] == "close":
         log.close()
     elif request["do"] == "checkpoint" and "lazy" in ON:
@@ -247,7 +338,9 @@ def answer(request: Object) -> Object:
 
 if unknown := ON - SWITCHES.keys():
     sys.exit(f"unknown switch {unknown}")
-log = Log()
+if "starts-slowly" in ON:
+    time.sleep(0.6)
+log, opening = Log(), False
 for request_line in sys.stdin:
     try:
         reply = {"result": "ok"} | answer(json.loads(request_line))
