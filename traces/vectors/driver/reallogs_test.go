@@ -3,6 +3,7 @@ package driver_test
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -367,4 +368,52 @@ func TestRatisLog(t *testing.T) {
 		}},
 	}
 	ratis.check(t, javaAdapter(t, "ratis", "RatisAdapter.java")...)
+}
+
+func TestBadger(t *testing.T) {
+	suite.Nightly(t)
+	badger := realLog{
+		sample:        []int{1, 62},
+		stride:        128,
+		largeSegments: true,
+		// Only its own compaction, which no call starts, unlinks a table.
+		keepsFiles: true,
+		// It stores each op to a mapping, so no fault falls in one.
+		untested:  []vectors.Guarantee{vectors.DurableRemoval, vectors.DurableAppends, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
+		whenFull:  []vectors.Guarantee{vectors.OpensWhenFull},
+		mapsHoles: true,
+		// A thread flushes the memtable, so a failure may not recur, and then has no cause.
+		bugs: []recordedBug{{
+			row: `fails with "file does not exist for table`, shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `(\w+ succeeds although a call on MANIFEST has failed)?`,
+			report:   `\nstopped: file does not exist for table`,
+		}, {
+			row: `fails with "Create a new file"`, shownBy: 1, hasTwoErrors: true,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `(.*<n>\.(mem|vlog|sst).*)?`,
+			report:   `\nstopped: .*Create a new file`,
+		}},
+	}
+	badger.check(t, library(t, "badger", "."))
+}
+
+func TestLevelDB(t *testing.T) {
+	suite.Nightly(t)
+	const source = "testdata/leveldb/adapter.cc"
+	if err := exec.CommandContext(t.Context(), "c++", "-E", "-o", os.DevNull, source).Run(); err != nil {
+		suite.Unsupported(t, "LevelDB's adapter needs c++, libleveldb-dev and nlohmann-json3-dev: ", err)
+	}
+	program := filepath.Join(t.TempDir(), "adapter")
+	prepare(t, "c++", "-O1", "-o", program, source, "-lleveldb")
+
+	leveldb := realLog{
+		sample: []int{1, 10, 67},
+		stride: 128,
+		// Recovery serves a record that it has not made durable, and refuses a manifest that is torn between two sectors.
+		waived: []vectors.Guarantee{vectors.DurableRemoval, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
+		// A start writes a new manifest, and only a compaction frees space.
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+	}
+	leveldb.check(t, program)
 }

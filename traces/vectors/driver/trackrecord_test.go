@@ -37,6 +37,8 @@ type realLog struct {
 	productionMiB int
 	// productionBugs has the forms that its bugs take only with those segments.
 	productionBugs []recordedBug
+	// keepsFiles is set if no removal or checkpoint unlinks two segments.
+	keepsFiles bool
 	// bookmarks is set if the adapter stores them.
 	bookmarks bool
 	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
@@ -67,6 +69,15 @@ type recordedBug struct {
 	report string
 	// masksTears is set if the bug fails the runs that would test TornWrites, even without their assumption.
 	masksTears bool
+	// hasTwoErrors is set if the log fails with either of two texts, which a report joins only if they share a cause.
+	hasTwoErrors bool
+}
+
+// requireShownOnce requires that one kind of failure shows the bug, or one for each of its errors.
+func (b recordedBug) requireShownOnce(t *testing.T, kinds []explain.Kind) {
+	if !b.hasTwoErrors || len(kinds) != 2 {
+		require.Len(t, kinds, 1, "the report must show this bug once: %s", b.row)
+	}
 }
 
 // The causes that several logs have, as patterns that lack the file.
@@ -113,7 +124,7 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 			if bugs := l.bugsShownBy(cases); len(bugs) > 0 {
 				kinds := l.kindsByRow(t, runCases(t, cases, false))
 				for _, b := range bugs {
-					require.Len(t, kinds[b.row], 1, "the row's command must show this bug once: %s", b.row)
+					b.requireShownOnce(t, kinds[b.row])
 				}
 			}
 		}
@@ -121,6 +132,10 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	t.Run("smoke", func(t *testing.T) {
 		suite.Nightly(t)
 		l.checkReport(t, runCases(t, quick(all), true), quick(all))
+	})
+	t.Run("segments", func(t *testing.T) {
+		suite.Nightly(t)
+		l.checkSegments(t, adapter)
 	})
 	if l.cheap {
 		t.Run("quick", func(t *testing.T) {
@@ -143,6 +158,16 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 		long := slices.DeleteFunc(slices.Clone(all), func(c play.Case) bool { return c.Quick })
 		l.kindsByRow(t, runCases(t, every(l.stride, long), true))
 	})
+}
+
+// checkSegments requires that the cases on several segments reach them, and find only recorded bugs.
+func (l realLog) checkSegments(t *testing.T, adapter []string) {
+	o := play.Options{Waive: l.waived, Smoke: true, SegmentLimit: fill.DefaultSegmentLimit}
+	report := runCommand(t, segmentCases(vectors.DeleteRecordsSuite), o, adapter...)
+	t.Log(report)
+	require.GreaterOrEqual(t, report.SegmentsRead, 3)
+	require.Equal(t, l.keepsFiles, report.SegmentsUnlinked < 2)
+	l.kindsByRow(t, report)
 }
 
 // checkProduction requires that a smoke run rolls and removes a segment of the default size, and finds only recorded bugs.
@@ -203,7 +228,7 @@ func (l realLog) bugsShownBy(cases []play.Case) []recordedBug {
 func (l realLog) checkReport(t *testing.T, report *explain.Report, cases []play.Case) {
 	kinds, masksTears := l.kindsByRow(t, report), false
 	for _, b := range l.bugsShownBy(cases) {
-		require.Len(t, kinds[b.row], 1, "the report must show this bug once: %s", b.row)
+		b.requireShownOnce(t, kinds[b.row])
 		masksTears = masksTears || b.masksTears
 	}
 	for _, row := range report.Guarantees {

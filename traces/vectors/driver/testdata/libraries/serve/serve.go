@@ -25,6 +25,9 @@ type RangeReader interface {
 	ReadRange(from, to int) ([]string, error)
 }
 
+// Features is what the adapter declares.
+var Features = []string{"directory", "durable-appends"}
+
 type request struct {
 	Do, Dir string
 	From    int
@@ -48,7 +51,7 @@ func Requests(open func(dir string) (Log, error)) {
 		switch {
 		case err != nil:
 		case q.Do == "hello":
-			reply["suites"], reply["features"] = []string{"delete-records"}, []string{"directory", "durable-appends"}
+			reply["suites"], reply["features"] = []string{"delete-records"}, Features
 		case q.Do == "open":
 			l, err = open(q.Dir)
 		case q.Do == "close" && l != nil:
