@@ -96,7 +96,7 @@ func TestLogThatRollsMustUnlinkTwoSegments(t *testing.T) {
 func TestFillingIsJudged(t *testing.T) {
 	const never = "1000000000 "
 	for bug, want := range map[string]string{
-		"exits-when-large": "the adapter exits", "fails-when-large": "the request apply fails", "reads-a-mebibyte": "a message is lost",
+		"exits-when-large": "the adapter exits", "has-capacity cuts-long-records": "a message is lost", "reads-a-mebibyte": "a message is lost",
 	} {
 		t.Run(bug, func(t *testing.T) {
 			report := runOnSegments(t, vectors.DeleteRecordsSuite, never+bug)
@@ -107,6 +107,11 @@ func TestFillingIsJudged(t *testing.T) {
 	}
 	t.Run("without those cases", func(t *testing.T) {
 		require.Equal(t, []vectors.Guarantee{vectors.Opens}, violated(runSegmentLog(t, "013", never+"exits-when-large")))
+	})
+	t.Run("a log at its capacity", func(t *testing.T) {
+		report := runOnSegments(t, vectors.DeleteRecordsSuite, never+"has-capacity")
+		require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+		require.Contains(t, report.String(), "it has refused a further append (stopped: the index is full)")
 	})
 	t.Run("a refusal and no roll", func(t *testing.T) {
 		report := runOnSegments(t, vectors.DeleteRecordsSuite, never+"limits-messages")

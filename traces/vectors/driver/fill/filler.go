@@ -53,6 +53,8 @@ type filler struct {
 	unrolled []*Segments
 	// failing is the pass that a failed request has ended, or nil.
 	failing *Segments
+	// refusal is the reply with which the log has refused an append of a size that it had taken before, or "".
+	refusal string
 	// The work of the current pass.
 	fsyncs, written int
 }
@@ -87,6 +89,9 @@ func (t *filler) find(segmentLimit int) (*Filling, error) {
 			}
 		}
 	}
+	if t.refusal != "" {
+		return nil, fmt.Errorf("%w, and %s; it has refused a further append (%s)", withLong, t.reached(), t.refusal)
+	}
 	return nil, fmt.Errorf("%w, and %s; --segment-limit raises these limits", withLong, t.reached())
 }
 
@@ -101,8 +106,10 @@ func (t *filler) findBulk(byCount bool, limit fillLimit) (_ *Filling, size int, 
 	for {
 		size, err := t.grow(min(largest, t.largest), limit)
 		switch {
-		case t.refuses(size):
+		case t.refusesSize(size):
 			continue
+		case t.refused():
+			return nil, 0, t.stopAtRefusal()
 		case t.failed():
 			t.failing = t.endingWith(size)
 			return nil, 0, err
@@ -120,10 +127,23 @@ func (t *filler) findBulk(byCount bool, limit fillLimit) (_ *Filling, size int, 
 	}
 }
 
-// refuses reports whether the log has answered an append that is larger than all before it with a result other than ok.
-// Only that refuses a size, and later appends then stay below it. An exit is no answer.
-func (t *filler) refuses(size int) bool {
-	if t.err != nil || t.reply.Result == adapter.OK || t.latest != adapter.Apply || len(t.appends) == 0 || size <= slices.Max(t.appends) {
+// refused reports whether the log has answered an append with a result other than ok. An exit is no answer.
+func (t *filler) refused() bool {
+	return t.err == nil && t.reply.Result != adapter.OK && t.latest == adapter.Apply && len(t.appends) > 0
+}
+
+// stopAtRefusal repeats the pass without the append that a log at its capacity has refused, and may have stored in part.
+func (t *filler) stopAtRefusal() error {
+	t.refusal = client.ResultText(t.reply)
+	t.dir.RestartAdapter(t.ctx)
+	t.restart()
+	return fmt.Errorf("%w %s", errNoRoll, t.reached())
+}
+
+// refusesSize reports whether the log has refused an append that is larger than all before it. Later appends then stay
+// below that size.
+func (t *filler) refusesSize(size int) bool {
+	if !t.refused() || size <= slices.Max(t.appends) {
 		return false
 	}
 	t.largest = slices.Max(t.appends)

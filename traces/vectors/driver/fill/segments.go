@@ -34,19 +34,23 @@ type Segments struct {
 }
 
 // Fill returns a log with the given number of segments, of which the last is short. It has fewer if a segment reaches
-// the limit, or if a request fails.
+// the limit, if the log refuses more, or if a request fails.
 func (e Examination) Fill(ctx context.Context, d *inject.Directory, segments int) *Segments {
 	d.Begin(inject.Setup{})
 	t := e.found
 	t.ctx, t.dir = ctx, d
 	for {
 		rolls, size := t.fillSegments(segments, e.limit)
-		if !t.failed() {
-			return t.save(rolls)
-		} else if !t.refuses(size) {
+		switch {
+		case t.refusesSize(size):
+			continue
+		case t.refused():
+			_ = t.stopAtRefusal() // the verdict counts the segments
+		case t.failed():
 			d.RestartAdapter(ctx)
 			return t.endingWith(size)
 		}
+		return t.save(rolls)
 	}
 }
 

@@ -26,6 +26,7 @@ SWITCHES = {
     "never-deletes": "A deletion removes nothing, and answers with the start 0.",
     "lazy": "Only a checkpoint syncs a record, so appends are not durable.",
     "kills-only": "Nothing is synced, and the adapter declares that. A long record takes several writes.",
+    "has-capacity": "Each append to a segment of 64 KiB is refused.",
     "ends-at-gap": "The recovery unlinks the segments that follow a missing one.",
     "keeps-two-more": "With `frees`, a deletion keeps two of the segments that it could unlink.",
     "writes-diagnostics": "Each start and each op write to a file that nothing reads.",
@@ -44,7 +45,6 @@ SWITCHES = {
     "sorts-as-text": "The recovery reads 10.seg before 9.seg.",
     "reads-a-mebibyte": "The recovery cuts each segment to 1 MiB.",
     "exits-when-large": "The process exits at each write to a segment of 64 KiB.",
-    "fails-when-large": "Each write to a segment of 64 KiB fails.",
     "trips-over-empty-file": "The recovery fails on an empty segment or marker, which it removes.",
     "leaves-two-markers": "With `trips-over-empty-file`, an append holds two markers at once.",
     "keeps-lock": "A deletion holds a lock file, which no recovery removes.",
@@ -214,7 +214,7 @@ class Log:
         rolls = size >= SEGMENT_SIZE or start > self.start and "rolls-at-deletion" in ON
         if size >= 1 << 16 and "exits-when-large" in ON:
             sys.exit("the index has overflowed")
-        if size >= 1 << 16 and "fails-when-large" in ON:
+        if size >= 1 << 16 and batch and "has-capacity" in ON:
             raise OSError("the index is full")
         if rolls and self.segment > 0 and "rolls-once" in ON:
             os.ftruncate(self.fd, 0)
