@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"fmt"
 
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
@@ -51,6 +52,9 @@ func checkPartition(ctx context.Context, partition op.Partition, ops []operation
 	if p.IsReference() && r.Order != nil {
 		r.replay(o.Semantics, ops)
 	}
+	if p.IsReference() && r.Verdict == verdict.Fail {
+		r.noteDisagreement(o.Semantics, ops)
+	}
 	return r
 }
 
@@ -75,6 +79,7 @@ func newResult(p *problem.Partition, d *linearize.Decision, allowances []broker.
 // the result becomes undecided.
 func (r *Result) replay(sem model.Semantics, ops []operation.Op) {
 	if err := model.Verify(sem, ops, r.Order); err != nil {
+		err = fmt.Errorf("the models disagree: the reference model rejects the order that the checker's model accepts (%w); %s", err, bothModels)
 		r.Result, r.Order, r.Evidence = linearize.Internal(err).Summary(Property), nil, nil
 	}
 }
