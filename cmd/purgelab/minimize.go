@@ -33,9 +33,9 @@ func newMinimizeCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "minimize RUN-DIR|FILE",
 		Short: "Shrink a failing run or history to a few operations and faults",
-		Long: `Remove faults, clients, operations and messages from a failing run while the same
-property is still violated. If the run has a defect enabled, the property must also
-still hold without it. The result is a new run directory.
+		Long: `Remove faults, clients, operations, messages and --tune values from a failing run
+while the same property is still violated. If the run has a defect enabled, the
+property must also still hold without it. The result is a new run directory.
 
 Given a history file, in any format that 'purgelab check' reads, remove operations
 while the history still fails for the same reason. The result is JSON lines.

@@ -4,7 +4,7 @@
 //	minimize.go       the order of the reductions
 //	case.go           a run as editable data: settings, faults, workload
 //	remove.go         removal of faults, clients and operations
-//	simplify.go       simpler payloads, faults and settings
+//	simplify.go       simpler payloads, faults and settings; tuning.go, fewer values of --tune
 //	idletime.go       shorter idle periods
 //	describe.go       operations and faults as text
 //	scenario.go       the result as a scenario; scenariosteps.go, its steps

@@ -24,6 +24,8 @@ func (m *minimizer) simplify(ctx context.Context) {
 	for _, change := range caseChanges {
 		m.Try(ctx, change)
 	}
+	m.Try(ctx, func(c *runCase) *runCase { return withoutTuned(c, 0, len(c.tuned())) })
+	m.TryEach(ctx, func(c *runCase) int { return len(c.tuned()) }, func(c *runCase, i int) *runCase { return withoutTuned(c, i, i+1) })
 }
 
 // withShortPayloads renames the payloads a, b, c and so on.
