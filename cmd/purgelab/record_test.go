@@ -107,6 +107,8 @@ func TestRecordRunsACommand(t *testing.T) {
 		verdict, _ := out.ReadString(0) // until the end
 		require.Regexp(t, want, verdict)
 		require.Equal(t, exit == "0", record.Wait() == nil)
+		require.Contains(t, verdict, "records: 3 acknowledged, 3 read back, 0 removed")
+		doctest.Step{Text: "purgelab check history.jsonl", Exit: record.ProcessState.ExitCode()}.Follow(t, record.Dir)
 	}
 }
 
@@ -121,6 +123,7 @@ func TestRecordRefusesBadUsage(t *testing.T) {
 		valid + " --listen 9092":            "expected HOST:PORT",
 		valid + " --listen " + closed:       "the recorder's own address",
 		valid + " --allow prefetch":         "kafka has no allowance",
+		valid + " --max-purge-delay -1s":    "--max-purge-delay",
 		valid + " make":                     "a command must follow --",
 		valid + " -- no-such-program-is-it": "executable file not found",
 		valid:                               "connection refused",

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"purgelab/internal/suite"
+	"purgelab/linearizability/verdict"
 )
 
 // Every recording of a correct broker must pass. The end-to-end suite samples the clients on one broker, and the nightly
@@ -248,6 +249,17 @@ func recordChangeOfLeader(t *testing.T, nodes []*node, signal os.Signal) {
 	admin.Close()
 	o := finish(t, r)
 	require.Subset(t, []string{"holes", "undone-cuts"}, o.allow)
+	if o.Total.Verdict == verdict.Undecided { // the old leader may take a write with acks=1 with it
+		require.Empty(t, o.Errors)
+		for _, p := range o.Partitions {
+			if p.Verdict != verdict.Pass {
+				require.Contains(t, p.Name, "-acks-1")
+				require.Contains(t, p.Reason, "was acknowledged and not read back")
+			}
+		}
+		o.requireUndecided(t, "-acks-1")
+		return
+	}
 	o.requirePass(t, o.allow...)
 }
 

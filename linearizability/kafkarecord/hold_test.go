@@ -96,6 +96,17 @@ func TestRemovalHidesNoLoss(t *testing.T) {
 	recordRemovalsOfEvidence(t, func(t *testing.T) string { return startMock(t, "correct").address }, false)
 }
 
+func TestChangeOfAccessWaitsOnlyForUnreadWrites(t *testing.T) {
+	suite.Integration(t)
+	r := start(t, realPatience, startMock(t, "correct").address)
+	c := newRawClient(t, r)
+	c.send(createRequest("t", 1), produceRequest("t", 0, -1, batchAt(0, "ab")), commitRequest("t", 0, 1))
+	admin := &connection{Recorder: r}
+	require.NotZero(t, admin.hold(t.Context(), kmsg.CreateACLs, nil))
+	require.Zero(t, admin.hold(t.Context(), kmsg.DeleteACLs, nil))
+	stop(t, r).requirePass(t) // without a final read
+}
+
 func TestUnreadWritesPreventAPass(t *testing.T) {
 	for name, remove := range map[string]func(scriptedBroker){
 		"topic":   scriptedBroker.delete,
