@@ -2,7 +2,9 @@ package foreign
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -101,7 +103,7 @@ func write(w io.Writer, ops []operation.Op, times *Source) error {
 				o.Process, free = free, free+1
 			}
 			process[x.op], busy[o.Process], called[x.op] = o.Process, true, time.Number
-			line = jsonl.AppendInvocation(line, &o, time)
+			line = withConnection(jsonl.AppendInvocation(line, &o, time), o.Wire())
 		case returnRank:
 			o.Process = process[x.op]
 			busy[o.Process] = false
@@ -118,6 +120,16 @@ func write(w io.Writer, ops []operation.Op, times *Source) error {
 		}
 	}
 	return b.Flush()
+}
+
+// withConnection adds to the line of an invocation what orders its request. The rest of on_wire only excuses or accounts.
+func withConnection(line []byte, w operation.Wire) []byte {
+	const value = `"value":{` // no text of the user precedes it, and a request of Kafka has arguments
+	before, after, found := bytes.Cut(line, []byte(value))
+	if w.Connection == 0 || !found {
+		return line
+	}
+	return fmt.Appendf(nil, `%s%s"on_wire":{"connection":%d,"unreplicated":%t},%s`, before, value, w.Connection, w.Unreplicated, after)
 }
 
 // allowEvent returns the line that declares the allowances of the operations' topics, or nil. It names no topic, as they do not.

@@ -113,6 +113,17 @@ func TestExcerptKeepsTheAllowancesOfItsTopic(t *testing.T) {
 	require.Equal(t, verdict.Pass, judgeDeclared(t, recorded+written.String()).Total.Verdict)
 }
 
+func TestExcerptKeepsTheOrderOfAConnection(t *testing.T) {
+	const swapped = `
+{"process":1,"type":"invoke","f":"Produce","time":1,"value":{"payloads":["a"],"on_wire":{"connection":1}}}
+{"process":2,"type":"invoke","f":"Produce","time":2,"value":{"payloads":["b"],"on_wire":{"connection":1}}}
+{"process":1,"type":"ok","f":"Produce","time":3,"value":{"position":1}}
+{"process":2,"type":"ok","f":"Produce","time":4,"value":{"position":0}}`
+	var written bytes.Buffer
+	require.NoError(t, foreign.Write(&written, judgeDeclared(t, recorded+swapped).History.Operations()))
+	require.Contains(t, judgeDeclared(t, recorded+written.String()).Total.Reason, "b was sent after a on the same connection")
+}
+
 func TestCertificateProvesNoPassOfAnIncompleteRecording(t *testing.T) {
 	c, whole := find(t, "kafka"), judgeDeclared(t, recorded+writeAndRead("x", 1))
 	var order bytes.Buffer
