@@ -37,6 +37,10 @@ ChangeLeader(kept) ==
 (* Whether op o is fsynced before it is acknowledged. A model may replace this. *)
 Persisted(o) == TRUE
 
+(* A client may be told the outcome of op n once it is committed, under either
+   policy. No replica need have applied it, because reads wait for that. *)
+MayAcknowledge(n) == n \in 1 .. commit
+
 (* The last committed op that is persisted. It and all earlier ops survive any
    power loss. *)
 Floor ==

@@ -9,7 +9,7 @@ import (
 
 // absent returns the offset with which the trace reports that a lookup found nothing.
 func (h Header) absent() op.Offset {
-	if h.Version == ExactVersion {
+	if h.Version >= ExactVersion {
 		return -1
 	}
 	return 0
@@ -22,7 +22,7 @@ func isLookup(e observe.Event) bool {
 }
 
 // Ambiguous reports whether the trace has a reply that can mean either offset 0 or no offset.
-// Validation accepts both readings. A trace of ExactVersion has no such reply.
+// Validation accepts both readings. A trace of ExactVersion or later has no such reply.
 func (t *Trace) Ambiguous() bool {
 	return t.Header.absent() == 0 && slices.ContainsFunc(t.Lines, func(l Line) bool { return isLookup(l.Event) && l.Offset == 0 })
 }

@@ -1,6 +1,9 @@
 package traces
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // advance configures trace validation for the purge design named "advance", in which a purge moves
 // the log's start offset forward, as Kafka's DeleteRecords does. Each replica's events are checked
@@ -38,7 +41,7 @@ var advance = design{
 		{Action: Serve,
 			Local: words("g ap st en"),
 			Spec:  "Advance!Serve", Code: "impl/replica: checkServing"},
-	}, append(groupRules, transferRules...)...),
+	}, slices.Concat(groupRules, replyRules, transferRules)...),
 }
 
 // advanceReason explains why TLC rejected a step of a trace, for the causes that are specific to the

@@ -118,7 +118,7 @@ func (d *design) jobs(t *Trace) []*job {
 func (d *design) job(p Piece, h Header, a *partitionLog) *job {
 	j := &job{module: &d.group, piece: p, variant: h.Variant, messages: h.Messages != replicated, bookmarks: h.Bookmarks != replicated}
 	restarted := d.resets && (h.Messages == replicated || h.Bookmarks == replicated)
-	j.buffered, j.stores, j.absent = h.Buffered, h.Stores, int(h.absent())
+	j.buffered, j.stores, j.absent, j.accepts = h.Buffered, h.Stores, int(h.absent()), slices.Contains(purgeAcks[2:], h.PurgeAck)
 	if p.Level == Local {
 		j.module = &d.local
 		j.stores = slices.DeleteFunc(slices.Clone(h.Stores), func(r int) bool { return r != p.Replica })

@@ -77,8 +77,8 @@ func policiesOf(batch []*job) []string {
 		for _, r := range j.stores {
 			stores = append(stores, strconv.Itoa(r))
 		}
-		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d]",
-			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent)
+		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d, accepts |-> %s]",
+			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent, tlaBool(j.accepts))
 	}
 	return out
 }

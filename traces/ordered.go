@@ -1,5 +1,7 @@
 package traces
 
+import "slices"
+
 // ordered configures trace validation for the purge design named "ordered", in which a purge is an
 // op and offsets restart. Each replica's disk writes are checked against Ordered.tla. The events of
 // the whole replica group are checked against OrderedGroup.tla.
@@ -47,7 +49,7 @@ var ordered = design{
 		{Action: Serve,
 			Local: words("g ap st en"),
 			Spec:  "Ordered!Serve", Code: "impl/replica: checkServing"},
-	}, append(groupRules, transferRules...)...),
+	}, slices.Concat(groupRules, replyRules, transferRules)...),
 }
 
 // inPlace is the variant of ordered that deletes the files of one directory, and resumes that at boot.

@@ -19,6 +19,7 @@ type job struct {
 	// Whether messages and bookmarks are persisted before they are acknowledged.
 	messages, bookmarks bool
 	buffered            bool  // see Header
+	accepts             bool  // Header.PurgeAck allows a Reply of kind Accepted
 	absent              int   // see Header.absent
 	stores              []int // the piece's replicas that keep messages in a database
 	steps               []step

@@ -150,8 +150,10 @@ func readHeader(in *strictjson.Lines, h *Header) error {
 		return fmt.Errorf("header: %w", err)
 	}
 	switch {
-	case h.Version != Version && h.Version != ExactVersion:
-		return fmt.Errorf("header: version %d: must be %d or %d", h.Version, Version, ExactVersion)
+	case h.Version < Version || h.Version > ReplyVersion:
+		return fmt.Errorf("header: version %d: must be between %d and %d", h.Version, Version, ReplyVersion)
+	case !slices.Contains(purgeAcks, h.PurgeAck):
+		return fmt.Errorf("header: purgeAck %q: must be one of %s", h.PurgeAck, strings.Join(purgeAcks[1:], ", "))
 	case findDesign(h.Design) == nil:
 		return fmt.Errorf("header: design %q: must be one of %s", h.Design, strings.Join(designNames(), ", "))
 	case h.Replicas < 1 || h.Replicas > maxReplicas:

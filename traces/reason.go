@@ -64,6 +64,9 @@ func (f specState) number(path ...string) int64 {
 // explain describes in one line why a step is rejected in a state. It only puts the result of TLC
 // into words, and never changes it.
 func (j *traceModule) explain(s step, state tlc.Value) string {
+	if s.Action == Reply {
+		return replyReason(s, specState{state})
+	}
 	why := j.reason(s, specState{state})
 	if s.inferred && s.Incarnation > 0 && (s.Action == NewIncarnation || s.Action == Propose) {
 		return fmt.Sprintf("at the start of incarnation %d: %s", s.Incarnation, why)

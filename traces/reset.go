@@ -2,6 +2,7 @@ package traces
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/impl/observe"
@@ -117,7 +118,7 @@ var resetRecord = design{
 		{Action: Answer, Needs: words("kind"), May: words("key offset count"),
 			Group: words("r k key o n g ap st en"),
 			Spec:  "ResetRecordGroup!Answer", Code: "impl/replica: served"},
-	}, resetTransferRules()...),
+	}, slices.Concat(replyRules, resetTransferRules())...),
 }
 
 // resetStart returns the initial purge state of a reset-record replica, as a TLA+ record, for

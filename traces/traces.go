@@ -14,9 +14,12 @@ const (
 	Version = 1
 )
 
-// ExactVersion is the version of new traces. It differs from Version in one point: a
-// read that finds no bookmark, or no record at a timestamp, has offset -1 instead of 0.
+// ExactVersion differs from Version in one point: a read that finds no bookmark, or no record at a timestamp, has
+// offset -1 instead of 0.
 const ExactVersion = 2
+
+// ReplyVersion is the version of the simulator's traces. It adds the events Reply and NoReply, one of which every write must have.
+const ReplyVersion = 3
 
 // Header is the first line of a trace.
 type Header struct {
@@ -30,6 +33,8 @@ type Header struct {
 	Variant   string `json:"variant,omitempty"`
 	Messages  string `json:"messages,omitempty"`
 	Bookmarks string `json:"bookmarks,omitempty"`
+	// PurgeAck is as the flag --purge-ack; empty means applied.
+	PurgeAck string `json:"purgeAck,omitempty"`
 	// Buffered says that replicas buffer writes in the process, so that a process crash can lose
 	// what was not synced.
 	Buffered bool `json:"buffered,omitempty"`

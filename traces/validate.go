@@ -64,6 +64,7 @@ type Report struct {
 	Steps      int         `json:"steps"`  // in all pieces
 	Judged     int         `json:"judged"` // the steps that were accepted or rejected
 	Pieces     int         `json:"pieces"`
+	Replies    Replies     `json:"replies"`
 	Rejections []Rejection `json:"rejections,omitempty"` // sorted by line
 }
 
@@ -103,6 +104,7 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 			out[i].Reason = "not validated: " + why
 			continue
 		}
+		out[i].Replies, out[i].Reason = countReplies(t)
 		for _, j := range d.jobs(t) {
 			j.trace = i
 			jobs = append(jobs, j)

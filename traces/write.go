@@ -23,6 +23,8 @@ type Writer struct {
 	seen        map[committed]observe.Event
 	incarnation map[op.Partition]int // the current incarnation of each partition
 	absent      op.Offset            // see Header.absent
+	unanswered  *unanswered
+	time        int64 // of the last event
 	n           int
 	err         error
 }
@@ -40,6 +42,7 @@ func NewWriter(w io.Writer, h Header) *Writer {
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
 	t := &Writer{out: out, enc: enc, absent: h.absent(), seen: map[committed]observe.Event{}, incarnation: map[op.Partition]int{}}
+	t.unanswered = newUnanswered()
 	t.err = enc.Encode(h)
 	return t
 }
@@ -78,6 +81,8 @@ func (t *Writer) Observe(e observe.Event) {
 	}
 	if t.err = t.enc.Encode(e); t.err == nil {
 		t.n++
+		t.time = e.Time
+		t.unanswered.follow(Line{Number: t.n, Event: e})
 	}
 }
 

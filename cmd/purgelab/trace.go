@@ -217,6 +217,9 @@ func printReport(w io.Writer, r traces.Report) error {
 	if r.Reason != "" {
 		fmt.Fprintf(w, "  %s\n", r.Reason)
 	}
+	if r.Verdict == tlc.Pass {
+		fmt.Fprintf(w, "  %s\n", r.Replies)
+	}
 	for i, x := range r.Rejections {
 		// Later rejections usually follow from the first, so they are only summarized.
 		text := x.Explain(r.Trace)

@@ -322,10 +322,10 @@ func (c *Clients) answer(from, p int, i op.Incarnation, m Member, a *replica.Ans
 		}
 		c.shards.lines[p].acked = append(c.shards.lines[p].acked, ack)
 	}
-	if c.o.Watch != nil && cl.token == a.Token {
-		call := cl.current()
-		// A replica of another shard or incarnation only rejects the request.
-		if call != nil && int(call.Request.Partition) == p && (call.Request.Incarnation == 0 || call.Request.Incarnation == i) {
+	// A replica of another shard or incarnation only rejects the request.
+	if call := cl.current(); cl.token == a.Token && call != nil && int(call.Request.Partition) == p && cmp.Or(call.Request.Incarnation, i) == i {
+		c.noteReply(Reply{Replica: from, Request: call.Request, Reply: a.Reply, Op: a.Op})
+		if c.o.Watch != nil {
 			c.o.Watch.Answered(c.now/Millisecond, from, call.Request, &a.Reply, m.View().Facts.Applied, call.Asked)
 		}
 	}

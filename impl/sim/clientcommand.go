@@ -124,7 +124,11 @@ func (c *Clients) deliverMetaReply(id int, g metaReply) {
 		c.finish(cl, cl.call, NoEffect, op.Reply{})
 	case cl.order.Accepted || siblings != nil:
 		cl.call.Request.Intent = accepted.Generation
-		c.finish(cl, cl.call, Accepted, promise(accepted))
+		reply := promise(accepted)
+		if cl.order.Accepted {
+			c.noteReply(Reply{Replica: max(cl.metaLeader, 1), Request: cl.call.Request, Reply: reply, Promise: true})
+		}
+		c.finish(cl, cl.call, Accepted, reply)
 	default:
 		cl.call.Request.Intent = accepted.Generation
 		cl.sent, cl.copies = 0, 0

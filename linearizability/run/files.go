@@ -148,6 +148,7 @@ func (r *Result) writeTrace(w io.Writer, replay string) error {
 		return err
 	}
 	if err := traces.NewWriter(w, traces.Header{
+		Version: traces.ReplyVersion, PurgeAck: r.Settings.PurgeAck,
 		Design: r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
 		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(),
 		Buffered: r.Settings.tuning()["write-buffer"] > 0, Stores: r.Settings.storeReplicas(), Events: events, Replay: replay, Settings: settings,
@@ -173,8 +174,16 @@ func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
 	for i := range r.Trace {
 		t.Observe(r.Trace[i])
 	}
-	err = t.Close()
+	err = endTrace(t)
 	return bufio.NewReader(&b), t.Len(), err
+}
+
+// endTrace states which writes have had no reply, and flushes t.
+func endTrace(t *traces.Writer) error {
+	for _, e := range t.Unanswered() {
+		t.Observe(e)
+	}
+	return t.Close()
 }
 
 func (r *Result) writeWorkload(w io.Writer) error {

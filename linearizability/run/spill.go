@@ -93,6 +93,7 @@ func (sp *spill) drain(m *simulation, events int) bool {
 func (sp *spill) finish(m *simulation, r *Result) error {
 	if sp.drain(m, 0) {
 		sp.writeHistory, sp.err = m.script.rec.Spilled()
+		sp.err = errors.Join(sp.err, endTrace(sp.events))
 	}
 	if sp.err != nil {
 		return fmt.Errorf("run: temporary file: %w", sp.err)

@@ -16,6 +16,7 @@ type tracer struct {
 	events   []observe.Event
 	first    [][]committed // the first commit seen, by partition and op number
 	in       []int         // current incarnation, by partition
+	effects  []effects     // by partition
 }
 
 // committed holds the fields of a committed log entry on which all replicas must agree.
@@ -38,6 +39,7 @@ func (t *tracer) Observe(e observe.Event) {
 		// The new incarnation reuses the op numbers from here on.
 		of := &t.first[e.Partition]
 		*i, *of = e.Count, (*of)[:min(len(*of), int(e.Op)+1)]
+		t.effects[e.Partition].forgetAbove(e.Op)
 	}
 	if e.Action == "Commit" {
 		of := &t.first[e.Partition]
@@ -52,5 +54,6 @@ func (t *tracer) Observe(e observe.Event) {
 			(*of)[e.Op] = said
 		}
 	}
+	t.effects[e.Partition].follow(&e)
 	t.events = append(t.events, e)
 }

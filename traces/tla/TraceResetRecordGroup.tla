@@ -293,6 +293,16 @@ TakeDropTransfer ==
     /\ UNCHANGED <<pastStates, offers>>
     /\ UnchangedTerm
 
+(* A purge is no op in this design, so a replica acknowledges it after its own reset.
+   What an op does depends on each replica's floor, so only the reply's time is checked. *)
+TakeReply ==
+    /\ IsEvent("Reply")
+    /\ CASE E.k = "accepted" -> TracePolicies[piece].accepts
+         [] E.k = "purge" -> rep[E.r].gen >= E.g
+         [] OTHER -> E.op \in 1 .. commit
+    /\ UNCHANGED vars
+    /\ UnchangedTerm
+
 TraceNext ==
     \/ TakeCommit /\ UnchangedTransfer
     \/ TakeBecomeLeader /\ UnchangedTransfer
@@ -306,6 +316,7 @@ TraceNext ==
     \/ TakeBeginSequence /\ UnchangedTransfer
     \/ TakeBoot /\ UnchangedTransfer
     \/ TakeAnswer /\ UnchangedTransfer
+    \/ TakeReply /\ UnchangedTransfer
     \/ TakeOfferTransfer
     \/ TakeStageManifest
     \/ TakeCommitInstall
