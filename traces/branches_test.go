@@ -24,7 +24,7 @@ import (
 // test removes the VIEW, so that TLC compares whole states.
 func TestAcceptedTracesAreDeterministic(t *testing.T) {
 	suite.Nightly(t)
-	own, err := fs.Sub(modules, "tla")
+	own, err := fs.Sub(os.DirFS("../spec"), ModuleDir)
 	require.NoError(t, err)
 	whole := fstest.MapFS{}
 	names, err := fs.Glob(own, "*")

@@ -8,7 +8,7 @@ import (
 )
 
 // discardRule is the schema of the event with which a replica on a full disk gives up messages ahead of their removal.
-// tla/TraceDiscard.tla has its rules.
+// spec/trace/TraceDiscard.tla has its rules.
 var discardRule = Rule{Action: observe.Discard, Needs: words("op"), May: words("offset"),
 	Local: words("op g o ap st en"),
 	Code:  "impl/replica: discardStep"}

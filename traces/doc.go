@@ -12,7 +12,7 @@
 // Split cuts a trace into pieces, each with the events of one replica or one group, and the builder
 // in steps.go turns the events of each into steps. module.go writes them as the constant module
 // TraceData, with the steps encoded as digits in strings, because TLC parses a record more slowly
-// than it validates one. The modules in tla/ (the trace modules) check those steps one by one
+// than it validates one. The modules in spec/trace (the trace modules) check those steps one by one
 // against the specification. Validate batches many pieces per TLC process, and runs the rejected
 // ones again to find the state in which they stop. The *reason.go files put that state into words;
 // they never affect the verdict.

@@ -97,7 +97,7 @@ func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 				if module == "TraceAdvanceGroup" { // it inherits all its steps
 					module = "TraceOrderedGroup"
 				}
-				text, err := os.ReadFile("tla/" + module + ".tla")
+				text, err := os.ReadFile("../spec/trace/" + module + ".tla")
 				require.NoError(t, err)
 				takes := regexp.MustCompile(`IsEvent\("` + action + `"\)|"` + action + `".*\} : IsEvent\(a\)`)
 				require.True(t, takes.Match(text), "%s takes no %s", j.root, action)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,7 +31,7 @@ func TestEnabledActions(t *testing.T) {
 	paths, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
 	tool := FindTLC(t)
-	own, err := fs.Sub(modules, "tla")
+	own, err := fs.Sub(os.DirFS("../spec"), ModuleDir)
 	require.NoError(t, err)
 	v := &validator{tool: tool, o: Options{Spec: "../spec", Modules: own, Timeout: 5 * time.Minute}}
 	var jobs []*job

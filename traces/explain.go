@@ -141,6 +141,11 @@ func (s *step) compares(name string) bool {
 func (f specState) after(s step) (out struct{ applied, gen, start, end int64 }) {
 	out.applied, out.gen = f.number("now", "applied"), f.number("now", "gen")
 	out.start, out.end = f.number("now", "start"), f.number("now", "end")
+	if f.text("then") != "" {
+		out.applied, out.gen = f.number("then", "applied"), f.number("then", "gen")
+		out.start, out.end = f.number("then", "start"), f.number("then", "end")
+		return out
+	}
 	switch s.Action {
 	case Materialize:
 		out.applied = int64(s.Op)

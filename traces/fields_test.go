@@ -18,6 +18,8 @@ var unread = map[string]struct{ fields, why string }{
 	"* StageManifest":       {"term kind count key", noTransferDetails},
 	"* RefuseTransfer":      {"kind", "a replica may refuse a snapshot for any reason"},
 	"* NewIncarnation":      {"key", "it is read as a position, in three fields"},
+	"* Reply":               {"applied start end", "they can only be 0"},
+	"* NoReply":             {"op " + state, "it only shows that no Reply is omitted"},
 	"* PurgeDuplicate":      {"kind", "it can only be \"other\""},
 	"advance Boot":          {"kind", "it can only be \"none\""},
 	"reset-record Commit":   {"gen", "replicas change their generation independently of the log"},

@@ -19,7 +19,7 @@ func TestMalformedTraces(t *testing.T) {
 		{"", `x:1: the file is empty; the first line must be a header such as {`},
 		{"{}", `x:1: no header; the first line must be a header`},
 		{`{"format":"purgelab-behaviour","version":2,"design":"ordered","model":"sim-ordered"}`, `x:1: format "purgelab-behaviour": this file holds behaviours of the specification, not a trace`},
-		{strings.Replace(head, `"version":1`, `"version":3`, 1), `x:1: header: version 3: must be 1 or 2`},
+		{strings.Replace(head, `"version":1`, `"version":4`, 1), `x:1: header: version 4: must be between 1 and 3`},
 		{strings.Replace(head, `"ordered"`, `"another"`, 1), `x:1: header: design "another": must be one of ordered, reset-record, advance`},
 		{strings.Replace(head, `"replicas":3`, `"replicas":0`, 1), `x:1: header: replicas 0: must be between 1 and 99`},
 		{strings.Replace(head, `"replicas":3`, `"replicas":100000000`, 1), `x:1: header: replicas 100000000: must be between 1 and 99`},
@@ -87,7 +87,7 @@ func TestRoundTrip(t *testing.T) {
 			events = append(events, legal(d.rules[i%len(d.rules)], e, i))
 		}
 		var buf bytes.Buffer
-		w := NewWriter(&buf, Header{Design: d.name, Replicas: 3, Partitions: 2, Settings: []byte(`{"seed":7}`)})
+		w := NewWriter(&buf, Header{Version: ReplyVersion, Design: d.name, Replicas: 3, Partitions: 2, Settings: []byte(`{"seed":7}`)})
 		for _, e := range events {
 			w.Observe(e)
 			if e.Action == Commit {
@@ -114,7 +114,7 @@ func legal(r Rule, e observe.Event, i int) observe.Event {
 		Time: int64(i), Replica: i%3 + 1, Partition: e.Partition % 2, Action: r.Action, Generation: e.Generation%9 + 1,
 		Applied: e.Applied % 1000, Start: 1, End: 2,
 	}
-	if r.leavesDown() {
+	if r.leavesDown() || concernsReply(r.Action) {
 		out.Generation, out.Applied, out.Start, out.End = 0, 0, 0, 0
 	}
 	for _, name := range append(append([]string{}, r.Needs...), r.May...) {

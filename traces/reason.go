@@ -109,6 +109,16 @@ func effectReason(s step, f specState) string {
 	case s.Kind == "advance" && (offset <= start || offset > end):
 		return fmt.Sprintf("the start offset cannot advance to %d: the start is %d and the end is %d", offset, start, end)
 	}
+	// A changed specification may have other rules than those above.
+	switch kind := f.text("effect", "k"); {
+	case kind == "":
+	case kind == "none" && s.Kind != "other":
+		return fmt.Sprintf("the event reports %s, but the op has no effect in this state", opText(s.Kind, s.Key, int64(s.Count), offset, 0))
+	case (kind == "store" || kind == "advance") && f.number("effect", "o") != offset:
+		return wrongValue(s, "offset", offset, f.number("effect", "o"))
+	case kind == "append" && f.number("effect", "base") != offset:
+		return wrongValue(s, "offset", offset, f.number("effect", "base"))
+	}
 	return ""
 }
 

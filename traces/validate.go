@@ -3,7 +3,6 @@ package traces
 import (
 	"cmp"
 	"context"
-	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -20,13 +19,13 @@ import (
 	"purgelab/traces/tlc"
 )
 
-//go:embed tla/*.tla tla/*.cfg
-var modules embed.FS
+// ModuleDir is the directory of the trace modules within the specification.
+const ModuleDir = "trace"
 
 // Options configure Validate.
 type Options struct {
 	Spec    string        // the directory of the specification
-	Modules fs.FS         // the trace modules; nil means the embedded ones
+	Modules fs.FS         // the trace modules; nil means those of the specification
 	Jobs    int           // concurrent TLC processes; 0 means one
 	Timeout time.Duration // for each TLC process; 0 means none
 	Keep    string        // if set, a directory that keeps the generated modules and TLC's output
@@ -89,11 +88,11 @@ type Rejection struct {
 // run at all. A problem with one trace, such as a timeout, makes only that trace undecided.
 func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]Report, error) {
 	if o.Modules == nil {
-		own, err := fs.Sub(modules, "tla")
-		if err != nil {
-			return nil, fmt.Errorf("traces: %w", err)
+		dir := filepath.Join(o.Spec, ModuleDir)
+		if _, err := os.Stat(dir); err != nil {
+			return nil, fmt.Errorf("traces: the specification has no trace modules, so export it again: %w", err)
 		}
-		o.Modules = own
+		o.Modules = os.DirFS(dir)
 	}
 	var jobs []*job
 	out := make([]Report, len(list))

@@ -24,7 +24,7 @@ var under = map[observe.Action]string{
 func TestTraceModulesTakeTheActions(t *testing.T) {
 	for _, d := range designs {
 		for _, j := range d.traceModules() {
-			text, err := os.ReadFile("tla/" + j.root + ".tla")
+			text, err := os.ReadFile("../spec/trace/" + j.root + ".tla")
 			require.NoError(t, err)
 			calls := map[observe.Action]bool{} // by event: whether a definition that takes it calls the action
 			for _, def := range strings.Split(comment.ReplaceAllString(string(text), ""), "\n\n") {

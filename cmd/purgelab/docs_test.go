@@ -155,7 +155,7 @@ func TestCodeMapIsTheTree(t *testing.T) {
 		entries, err := fs.ReadDir(tree, top)
 		require.NoError(t, err)
 		for _, e := range entries {
-			if e.IsDir() && !slices.Contains([]string{"internal", "testdata", "tla"}, e.Name()) {
+			if e.IsDir() && !slices.Contains([]string{"internal", "testdata"}, e.Name()) {
 				require.Contains(t, mapped, top+"/"+e.Name())
 			}
 		}

@@ -66,7 +66,7 @@ func newSpecExportCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "export DIR",
 		Short: "Copy the built-in specification to a directory, for reading or editing",
-		Long: `Copy the built-in specification to DIR: modules, TLC configurations and manifest.
+		Long: `Copy the built-in specification to DIR: modules, TLC configurations, trace modules and manifest.
 Commands that are given --spec DIR then use your edits.
 
 Existing files are never overwritten. If one differs from the built-in copy,

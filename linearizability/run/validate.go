@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -29,14 +30,11 @@ type TraceJudge struct {
 // Fingerprint returns a string that identifies the TLC version and the TLA+ modules with which v
 // validates traces. Equal builds of purgelab can differ in both, because both are read from disk.
 func (v *TraceJudge) Fingerprint() (string, error) {
-	entries, err := os.ReadDir(filepath.Clean(v.Spec))
-	if err != nil {
-		return "", err
-	}
-	h := xxhash.New()
-	for _, e := range entries {
-		if filepath.Ext(e.Name()) == ".tla" {
-			text, err := os.ReadFile(filepath.Join(v.Spec, e.Name()))
+	spec, h := os.DirFS(filepath.Clean(v.Spec)), xxhash.New()
+	for _, pattern := range []string{"*.tla", traces.ModuleDir + "/*"} {
+		names, _ := fs.Glob(spec, pattern) // the pattern is valid
+		for _, name := range names {
+			text, err := fs.ReadFile(spec, name)
 			if err != nil {
 				return "", err
 			}

@@ -356,6 +356,12 @@ Enabled ==
                \cup If(stage.whole /\ stage.n > mem.applied, "CommitInstall")
                \cup If(stage.n # 0, "DropTransfer")
 
+(* For a rejected Materialize, the effect and the state that the specification gives. *)
+Expected ==
+    IF ~(cursor <= Len(Events) /\ E.a = "Materialize" /\ Running) THEN <<>>
+    ELSE LET e == Effect(mem, OpOf(E))
+         IN [effect |-> e, then |-> [f \in {"applied", "gen", "start", "end"} |-> After(mem, E.op, e)[f]]]
+
 (* Replaces Consumed when a rejected piece is run again. It prints each state
    from step TraceFrom on, with its enabled actions; the last one is the state
    before the rejected event. The field names appear in the validation
@@ -368,6 +374,7 @@ Told ==
               disk |-> Booted, front |-> Front, lowest |-> LowestBase,
               batch |-> IF There = <<>> THEN [op |-> 0, base |-> 0, n |-> 0] ELSE There[1],
               ckpt |-> disk.ckpt,
-              next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],
+              next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]]
+             @@ Expected,
              Enabled>>)
 =============================================================================

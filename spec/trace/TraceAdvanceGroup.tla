@@ -7,6 +7,8 @@
    this gets no verdict. *)
 EXTENDS TraceOrderedGroup
 
+TraceMayAsk(g) == FALSE
+
 ASSUME \A i \in DOMAIN TraceLogs : \A l \in DOMAIN TraceLogs[i] : \A n \in DOMAIN TraceLogs[i][l] :
            TraceLogs[i][l][n].k \notin {"purge", "settle"}
 ASSUME \A i \in DOMAIN TracePieces : \A j \in DOMAIN TracePieces[i] :

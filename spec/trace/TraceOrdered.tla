@@ -383,6 +383,12 @@ Enabled ==
             \cup If(stage.state = "yes" /\ Newer(stage.n), "CommitInstall")
             \cup If(ENABLED DropTransfer, "DropTransfer")
 
+(* For a rejected Materialize, the effect and the state that the specification gives. *)
+Expected ==
+    IF ~(cursor <= Len(Events) /\ E.a = "Materialize" /\ Running) THEN <<>>
+    ELSE LET e == EffectOf(mem, OpOf(E))
+         IN [effect |-> e, then |-> [f \in {"applied", "gen", "start", "end"} |-> After(mem, E.op, e)[f]]]
+
 (* Replaces Consumed when a rejected piece is run again. It prints each state
    from step TraceFrom on, with its enabled actions; the last one is the state
    before the rejected event. The field names appear in the validation
@@ -395,6 +401,7 @@ Told ==
               marker |-> disk.marker, front |-> Front(disk),
               held |-> journal.held, dropped |-> journal.first, agreed |-> Len(log), stage |-> stage,
               dirs |-> IF InPlace THEN "one" ELSE DOMAIN disk.dirs \cup disk.gone,
-              next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],
+              next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]]
+             @@ Expected,
              Enabled>>)
 =============================================================================

@@ -15,7 +15,7 @@ import (
 
 // traceModules is the directory of the TLA+ modules that validate traces, relative to the project's
 // root.
-var traceModules = filepath.Join("traces", "tla")
+var traceModules = filepath.Join("spec", traces.ModuleDir)
 
 // samples is the directory of the sample traces, some of which are deliberately invalid. rejections
 // is the file that holds the message with which validation must reject each invalid one.
@@ -83,7 +83,7 @@ func (w *workspace) validateSamples(ctx context.Context, design string) (string,
 	if err != nil {
 		return "", err
 	}
-	reports, err := traces.Validate(ctx, w.tool, traces.Options{Spec: w.in("spec"), Modules: os.DirFS(w.in(traceModules)), Timeout: testTimeout}, list)
+	reports, err := traces.Validate(ctx, w.tool, traces.Options{Spec: w.in("spec"), Timeout: testTimeout}, list)
 	if err != nil {
 		return "", err
 	}

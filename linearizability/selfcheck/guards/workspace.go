@@ -14,7 +14,6 @@ import (
 // see whether a test fails. It holds a copy of the files that the tests read:
 //
 //	spec/                          the specification
-//	traces/tla/                    the TLA+ modules that validate traces
 //	model/, traces/replay/, …      the working directories of the Go tests
 type workspace struct {
 	dir, root string // the workspace's directory and the project's root
@@ -42,12 +41,7 @@ func newWorkspace(root, dir string, tool tlc.Tool, tests *programs) (*workspace,
 			return nil, err
 		}
 	}
-	for _, d := range []string{"spec", traceModules} {
-		if err := os.CopyFS(w.in(d), os.DirFS(filepath.Join(root, d))); err != nil {
-			return nil, err
-		}
-	}
-	return w, nil
+	return w, os.CopyFS(w.in("spec"), os.DirFS(filepath.Join(root, "spec")))
 }
 
 // put writes the text of a TLA+ module to the workspace's copy of the specification.
@@ -58,7 +52,7 @@ func (w *workspace) put(path, text string) error {
 // modulesOf returns the text and path of each TLA+ module in the checkout at root, by module name.
 func modulesOf(root string) (texts, paths map[string]string, err error) {
 	texts, paths = map[string]string{}, map[string]string{}
-	for _, pattern := range []string{"spec/*.tla", "spec/*/*.tla", filepath.ToSlash(traceModules) + "/*.tla"} {
+	for _, pattern := range []string{"spec/*.tla", "spec/*/*.tla"} {
 		files, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil {
 			return nil, nil, err

@@ -12,7 +12,7 @@ import tlc2.util.Context;
 import tlc2.value.impl.BoolValue;
 import tlc2.value.impl.Value;
 
-/** Implements the operator of traces/tla/TraceShortcut.tla. */
+/** Implements the operator of spec/trace/TraceShortcut.tla. */
 public final class Shortcut {
     /** Returning to TLC after this many steps lets it report progress, and detect a cycle. */
     private static final int MAX_STEPS = 4096;

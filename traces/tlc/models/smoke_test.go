@@ -111,7 +111,7 @@ func TestManifestIsComplete(t *testing.T) {
 		files, err := filepath.Glob(filepath.Join(specDir, pattern))
 		require.NoError(t, err)
 		for _, f := range files {
-			if !listed[f] {
+			if !listed[f] && filepath.Base(filepath.Dir(f)) != "trace" { // those validate traces
 				t.Errorf("%s is not in the manifest", f)
 			}
 		}
