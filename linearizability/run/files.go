@@ -202,7 +202,7 @@ func (r *Result) silent() []string {
 		count  int
 	}{
 		{faultfs.DropWrite, r.Effects.LostWrites}, {faultfs.Misdirect, r.Effects.Misdirected},
-		{faultfs.BitFlip, r.Effects.FlippedWrites + r.Effects.FlippedReads}, {faultfs.StaleRead, r.Effects.StaleReads},
+		{faultfs.BitFlip, r.Effects.FlippedWrites + r.Effects.FlippedReads + r.Faults[faults.RotAtRest]}, {faultfs.StaleRead, r.Effects.StaleReads},
 	} {
 		if x.count > 0 {
 			out = append(out, string(x.action))
