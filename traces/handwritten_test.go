@@ -16,6 +16,7 @@ import (
 // appendAfterPurge continues the example of docs/verify.md.
 const appendAfterPurge = `{"t":5,"replica":1,"partition":0,"action":"Commit","op":3,"term":1,"kind":"append","count":2,"gen":1,"offset":0,"applied":2,"start":0,"end":0}
 {"t":6,"replica":1,"partition":0,"action":"Materialize","op":3,"kind":"append","count":2,"gen":1,"offset":0,"applied":3,"start":0,"end":2}
+{"t":7,"replica":1,"partition":0,"action":"Reply","op":3,"kind":"append","count":2,"gen":1,"offset":0,"applied":0,"start":0,"end":0}
 `
 
 // mistakes lists typical errors in a hand-written trace, as edits of the example in docs/verify.md.
@@ -60,7 +61,7 @@ var firstAttempts = NewTraceSet(func(t *testing.T) (list []*Trace) {
 func TestWorkedExample(t *testing.T) {
 	suite.Integration(t)
 	reports := firstAttempts.Reports(t)
-	require.Equal(t, 5, reports[0].Events)
+	require.Equal(t, 6, reports[0].Events)
 	for _, r := range reports[:2] {
 		require.Equal(t, tlc.Pass, r.Verdict, "%s %v", r.Reason, r.Rejections)
 	}
