@@ -29,8 +29,6 @@ type checkCommand struct {
 	merge                     bool
 	html, certificate, verify string
 	junit                     junitFlag
-	// amend, if not nil, adds to a report what the caller knows besides the history.
-	amend func(*contract.Report)
 }
 
 func newCheckCmd() *cobra.Command {
@@ -169,7 +167,7 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 		return nil, err
 	case f.verify != "":
 		return verifyHistory(cmd, text, f.verify, c, h)
-	case h.Len() == 0:
+	case h.Len() == 0 && !h.Availability.Recorded:
 		return nil, usageError("%s: no operations to check", h.Path)
 	}
 	found, err := c.Judge(cmd.Context(), h, contract.Options{Timeout: f.timeout, Checker: f.checker.value})
@@ -178,9 +176,6 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	}
 	if err == nil {
 		found = found.Resolved()
-	}
-	if err == nil && f.amend != nil {
-		f.amend(found)
 	}
 	if err == nil && f.certificate != "" {
 		err = writeCertificate(cmd, f.certificate, c, found.History, found.Partitions)
@@ -225,6 +220,9 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	}
 	if report.Evidence != nil {
 		fmt.Fprintf(out, "  evidence: %s\n", report.Evidence)
+	}
+	if report.Account != nil {
+		fmt.Fprintf(out, "  %s\n", report.Account)
 	}
 	if checker := check.DecidedBy(report.Partitions); checker != "" {
 		fmt.Fprintf(out, "  checker: %s\n", checker)

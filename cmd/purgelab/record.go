@@ -218,9 +218,5 @@ func (f *recordCommand) check(cmd *cobra.Command, text io.Writer) (*checkLine, e
 	ctx, stop := untilNextInterrupt(cmd)
 	defer stop()
 	defaults.SetContext(ctx)
-	line, err := check.check(defaults, text, []string{f.Out}, "")
-	if err == nil && line.Account != nil {
-		fmt.Fprintf(text, "  %s\n", line.Account)
-	}
-	return line, err
+	return check.check(defaults, text, []string{f.Out}, "")
 }
