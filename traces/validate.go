@@ -20,7 +20,7 @@ import (
 )
 
 // ModuleDir is the directory of the trace modules within the specification.
-const ModuleDir = "trace"
+const ModuleDir = tlc.TraceDir
 
 // Options configure Validate.
 type Options struct {

@@ -98,6 +98,8 @@ func (c *changeCheck) check() (string, error) {
 	switch {
 	case err != nil:
 		return "", &exitError{exitUsage, err}
+	case edit.Empty() && edit.TraceFiles != nil:
+		return "", undecidedError("%s", traceFilesHint(edit))
 	case edit.Empty() && edit.Comments:
 		return "only comments or blank space changed", nil
 	case edit.Empty():
@@ -147,7 +149,14 @@ func (c *changeCheck) check() (string, error) {
 	if len(plan.OtherDesigns) > 0 {
 		reason += fmt.Sprintf("; %s of other designs depend on it too, which a check without --design includes", plural(len(plan.OtherDesigns), "model"))
 	}
+	if edit.TraceFiles != nil {
+		reason += "; " + traceFilesHint(edit)
+	}
 	return reason, nil
+}
+
+func traceFilesHint(edit *models.Edit) string {
+	return fmt.Sprintf("no model uses %s: check that edit with purgelab trace validate", strings.Join(edit.TraceFiles, ", "))
 }
 
 func (c *changeCheck) printPlan(plan *models.Plan) {

@@ -20,6 +20,7 @@ func TestSpecCheckChanged(t *testing.T) {
 	}{
 		{"nothing", "Ordered.tla", "", "", false, exitPass, "no module or model differs"},
 		{"comment", "Ordered.tla", "read it first", "read\n   that first", false, exitPass, "only comments"},
+		{"trace module", "trace/TraceOrdered.tla", "\n====", "\nSpare == 1\n====", false, exitUndecided, "no model uses TraceOrdered.tla: .*trace validate"},
 		{"early reclaim", "Ordered.tla", "    /\\ disk.marker.st = \"complete\"\n", "", true, exitViolated,
 			`(?s)changed  Ordered!Reclaim\n.*4  Reclaim +deletes .*generation 0.*verdict fail: random-ordered violates Bootable`},
 		{"a refinement fails first", "Ordered.tla", `up |-> "fenced"`, "up |-> up", true, exitViolated,

@@ -9,6 +9,9 @@ import (
 // TLA+ has one global namespace, so the subdirectory is not part of a module's name.
 var subdirectories = []string{"refinement", "models", "simulation"}
 
+// TraceDir is the subdirectory of the trace modules. They import a module that is generated from traces, so no model uses them.
+const TraceDir = "trace"
+
 // SearchPath returns the directories that hold the modules of the given specification
 // directories: each one, followed by those of its standard subdirectories that exist.
 func SearchPath(dirs ...string) []string {

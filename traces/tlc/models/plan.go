@@ -17,6 +17,8 @@ type Edit struct {
 	Modules []string
 	// Comments reports whether some module differs in nothing else.
 	Comments bool
+	// TraceFiles names the files in tlc.TraceDir that differ in more than that. No plan checks them.
+	TraceFiles []string
 	// Design, if the caller sets it, restricts the plan to the user's own models and those of this design.
 	Design string
 
@@ -42,6 +44,11 @@ func ReadEdit(original, dir string) (*Edit, error) {
 			e.Comments = true
 		default:
 			e.Modules = append(e.Modules, name)
+		}
+	}
+	for _, name := range keysOfBoth(before.traces, after.traces) {
+		if significant(before.traces[name]) != significant(after.traces[name]) {
+			e.TraceFiles = append(e.TraceFiles, name)
 		}
 	}
 	for _, m := range after.models {

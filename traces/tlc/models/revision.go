@@ -24,6 +24,7 @@ type revision struct {
 	modules map[string]string      // the text of each module, by name
 	configs map[string]config.File // by path
 	imports map[string][]string    // the words of each module's EXTENDS and INSTANCE clauses
+	traces  map[string]string      // the text of each file in tlc.TraceDir, by name
 	outline *sany.Outline          // set by parse
 	broken  map[string]string      // set by parse: the first error of each module that it has left out
 
@@ -33,7 +34,7 @@ type revision struct {
 func newRevision(dir string, list []Model) *revision {
 	return &revision{
 		dir: dir, models: list, modules: map[string]string{}, configs: map[string]config.File{}, imports: map[string][]string{},
-		tokens: map[string][]token{},
+		traces: map[string]string{}, tokens: map[string][]token{},
 	}
 }
 
@@ -66,6 +67,8 @@ func readRevision(dir string) (*revision, error) {
 		switch {
 		case err != nil:
 			return nil, err
+		case filepath.Dir(path) == filepath.Join(dir, tlc.TraceDir):
+			r.traces[filepath.Base(path)] = string(text)
 		case filepath.Ext(path) != ".tla":
 			r.configs[path] = config.Parse(string(text))
 		case r.modules[moduleName(path)] != "":
