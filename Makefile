@@ -128,7 +128,7 @@ test-e2e: tools servers ## the end-to-end suite: install the SERVERS, and test w
 SCRIPT_SERVERS = $(if $(filter file,$(origin SERVERS)),pulsar rabbitmq)
 
 test-nightly: tools ## the nightly suite, for several hours: exhaustive cases, a new seed, and races in the SERVERS
-	.ci/install $(SERVERS) $(SCRIPT_SERVERS)
+	.ci/install $(SERVERS) $(SCRIPT_SERVERS) leveldb
 	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) nightly $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 8h
 	for server in $(SCRIPT_SERVERS); do \
 	  PURGELAB_SUITE=nightly PURGELAB_SERVERS=$$server $(GO) test ./linearizability/probe -count 1 -timeout 1h -run TestBrokersShowTheirRaces/$$server; \

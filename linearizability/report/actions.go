@@ -35,6 +35,8 @@ var actions = map[string]action{
 	"Materialize":      {"applies", routine},
 	"Apply":            {"applies the next op", routine},
 	"Answer":           {"answers a read", routine},
+	"Reply":            {"answers a write", routine},
+	"NoReply":          {"leaves a write unanswered", routine},
 	"Checkpoint":       {"writes a checkpoint", routine},
 	"Reclaim":          {"deletes a file as obsolete", routine},
 	"ReclaimOld":       {"deletes obsolete directories", routine},

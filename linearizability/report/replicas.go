@@ -102,6 +102,9 @@ func newTracker(replicas int) *tracker {
 
 // observe applies an event and returns the states after it.
 func (t *tracker) observe(e *observe.Event) []*replicaState {
+	if e.Action == "Reply" || e.Action == "NoReply" {
+		return t.states // these events do not carry the replica's state
+	}
 	i := e.Replica - 1
 	s := *t.states[i]
 	t.states = slices.Clone(t.states)

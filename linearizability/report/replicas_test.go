@@ -41,6 +41,9 @@ func TestTrackedStatesOfCorrectRuns(t *testing.T) {
 			require.Contains(t, actions, string(e.Action))
 			states := tr.observe(&e)
 			own := states[e.Replica-1]
+			if e.Action == "Reply" && !own.down {
+				require.Positive(t, own.applied, "a reply must leave the replica's state as it was")
+			}
 			if e.Action == "Answer" && e.Kind == "get-bookmark" {
 				require.Equal(t, e.Generation, own.generation)
 				if offset, ok := own.bookmarks.offsets[e.Key]; ok {

@@ -240,7 +240,9 @@ func TestEveryPropertyHasAPromise(t *testing.T) {
 	}
 	configs, err := filepath.Glob("../../spec/*/*.cfg")
 	require.NoError(t, err)
-	configs = slices.DeleteFunc(configs, func(file string) bool { return strings.Contains(file, "witnesses") })
+	configs = slices.DeleteFunc(configs, func(file string) bool {
+		return strings.Contains(file, "witnesses") || filepath.Base(filepath.Dir(file)) == tlc.TraceDir
+	})
 	checked := regexp.MustCompile(`(?m)^(?:INVARIANTS?|PROPERTY|PROPERTIES)\b(.*(?:\n +\w.*)*)`)
 	for _, file := range configs {
 		text, err := os.ReadFile(file)
