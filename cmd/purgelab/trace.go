@@ -93,7 +93,11 @@ func generateTrace(cmd *cobra.Command, s run.Settings, dir string) (*run.Result,
 	if g.Replaced {
 		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: replaced a different trace in %s\n", g.File)
 	}
-	w, events := cmd.OutOrStdout(), len(g.Trace)
+	events, err := g.TraceLen()
+	if err != nil {
+		return nil, err
+	}
+	w := cmd.OutOrStdout()
 	if jsonWanted(cmd) {
 		return g.Result, writeJSON(w, map[string]any{"file": g.File, "seed": s.Seed, "events": events, "coverage": g.Coverage, "replaced": g.Replaced})
 	}

@@ -162,6 +162,12 @@ func (r *Result) writeTrace(w io.Writer, replay string) error {
 	return err
 }
 
+// TraceLen returns the number of events that WriteTrace writes.
+func (r *Result) TraceLen() (int, error) {
+	_, events, err := r.traceLines()
+	return events, err
+}
+
 // traceLines returns a reader of the run's trace as NDJSON, and the number of its events. The
 // header line is an empty placeholder, because the real header states the number of events, which
 // is known only at the end.
