@@ -28,7 +28,8 @@ func TestBrokerGuide(t *testing.T) {
 	if !powerfs.Available() {
 		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
-	t.Setenv("PATH", suite.Installed(t, "redis", "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	programs := []string{suite.Installed(t, "redis", "bin"), filepath.Dir(suite.Purgelabd(t)), os.Getenv("PATH")}
+	t.Setenv("PATH", strings.Join(programs, string(filepath.ListSeparator)))
 	dir := t.TempDir()
 	checkout := natsCheckout(t, filepath.Join(dir, "nats-server"))
 	for _, step := range doctest.ReadGuide(t, "../../docs/brokers.md") {
