@@ -77,10 +77,10 @@ func (k *inspector) checkLoss(h int, e *observe.Event, ack acknowledgement) {
 	}
 }
 
-// suspicion returns the reason why a replica concluded at startup that it may have lost
+// Suspicion returns the reason why a replica concluded at startup that it may have lost
 // acknowledged writes, or nil if there is none. Set mayForget if the durability policy permits such
 // a loss in a crash: an unclean shutdown then does not count as a reason.
-func suspicion(m Member, mayForget bool) error {
+func Suspicion(m Member, mayForget bool) error {
 	reporter, ok := m.(interface{ Report() replica.Report })
 	if !ok {
 		return nil

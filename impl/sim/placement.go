@@ -210,7 +210,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		s.evidence.due = "Boot" // a replica that copies its base does not report its boot
 		c.inspector.trySeals(m, h)
 	}
-	c.inspector.auditStartup(m, op.Partition(h), suspicion(s.Replica, c.o.mayLoseWrites()))
+	c.inspector.auditStartup(m, op.Partition(h), Suspicion(s.Replica, c.o.mayLoseWrites()))
 	if m.of == op.Partition(h) {
 		m.gone = false // the corruption was in a read, not on the medium
 	}

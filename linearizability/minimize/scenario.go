@@ -2,12 +2,14 @@ package minimize
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/scenario"
+	"purgelab/linearizability/verdict"
 )
 
 // A scenario has no network or clock of its own: each step completes before the next,
@@ -25,40 +27,80 @@ type translation struct {
 	late    bool // a machine that crashes at a disk call restarts only at the end
 	full    bool // messages and a bookmark are added before the run, and a message after it
 	again   bool // each request is sent twice, as on a lossy or duplicating network
+	outages bool // every machine loses power after each request, or with late only at the end
+	behind  bool // the replica after the leader is cut off until the end, so that it may need a snapshot
 }
 
 // translations returns every combination of the options for converting a simulated run into a test
 // script, such as which replica leads and whether requests overlap. The simplest come first.
 func translations(replicas int) []translation {
 	var out []translation
-	for bits := range 64 {
+	for bits := range 256 {
 		on := func(i int) bool { return bits>>i&1 != 0 }
 		for leader := 1; leader <= replicas; leader++ {
-			out = append(out, translation{leader, on(0), on(1), on(2), on(3), on(4), on(5)})
+			if !on(7) || replicas > 1 {
+				out = append(out, translation{leader, on(0), on(1), on(2), on(3), on(4), on(5), on(6), on(7)})
+			}
 		}
 	}
 	return out
 }
 
 // Scenario converts a minimized run into the text of a scenario that violates the same
-// property.
+// property. If it finds none, the error says what the run needs and a scenario lacks.
 func Scenario(ctx context.Context, name, property string, r *run.Result) (string, error) {
-	why := "no scenario form of the run violates " + property
+	var t converter
+	var invalid *scenario.Error
+	played, tried := 0, map[string]bool{}
 	for _, w := range translations(r.Settings.Replicas) {
-		t := converter{r: r, property: property, translation: w}
-		if t.convert(); t.unsupported != "" {
-			return "", fmt.Errorf("scenario: %s", t.unsupported)
+		t = converter{r: r, property: property, translation: w}
+		t.convert()
+		script := fmt.Sprint(t.steps)
+		if tried[script] { // an option has changed nothing
+			continue
 		}
+		tried[script] = true
 		text, err := t.record(ctx, name)
 		switch {
 		case ctx.Err() != nil:
 			return "", ctx.Err()
 		case err == nil:
-			return text, nil
+			return t.shorten(ctx, name, text), nil
+		case !errors.As(err, &invalid):
+			played++
 		}
-		why = err.Error()
 	}
-	return "", fmt.Errorf("scenario: %s", why)
+	if played == 0 {
+		return "", fmt.Errorf("a scenario cannot describe this run: %s; %s", invalid.Text, useReplay)
+	}
+	return "", fmt.Errorf("none of %d translations of the run violates %s in the same way: %s; %s", played, property, t.obstacle(), useReplay)
+}
+
+// shorten removes each step without which the scenario with the given text still fails, and returns the new text.
+func (t *converter) shorten(ctx context.Context, name, text string) string {
+	for i := len(t.steps) - 1; i >= 0 && ctx.Err() == nil; i = min(i, len(t.steps)) - 1 {
+		shorter := *t
+		shorter.steps, shorter.listed = slices.Delete(slices.Clone(t.steps), i, i+1), slices.Clone(t.listed)
+		if less, err := shorter.record(ctx, name); err == nil {
+			*t, text = shorter, less
+		}
+	}
+	return text
+}
+
+const useReplay = "use the replay command as the regression test"
+
+// obstacle says what the minimized run has and a scenario cannot have.
+func (t *converter) obstacle() string {
+	lacks := slices.Compact(slices.Sorted(slices.Values(t.omitted)))
+	if tune := t.r.Settings.Tune; tune != "" {
+		lacks = append(lacks, "--tune "+tune)
+	}
+	if t.r.Effects.PowerUnsynced > 0 {
+		lacks = append(lacks, "a power loss that keeps a random part of the unsynced writes")
+	}
+	lacks = append(lacks, "the random timing of messages and disk work")
+	return "the run has what a scenario cannot express, namely " + strings.Join(lacks, ", and ")
 }
 
 // header renders the scenario's header from the settings of the run.
@@ -88,10 +130,26 @@ func (t *converter) header(name string) string {
 	if s.Defect != "" {
 		line("defect", s.Defect)
 		line("red", t.property)
-	} else {
-		line("listed", t.property)
+	}
+	if len(t.listed) > 0 {
+		line("listed", strings.Join(t.listed, " "))
 	}
 	return b.String()
+}
+
+// list sets the violations that the scenario expects without a defect: the run's property if the run has no defect, and
+// those others of the played scenario that the run shows without a defect, or for a documented cause.
+func (t *converter) list(played *scenario.Result) {
+	defective := t.r.Settings.Defect != ""
+	if !defective {
+		t.listed = []string{t.property}
+	}
+	for _, x := range played.Red {
+		_, shared := t.r.Violates(x.Property)
+		if x.Property != t.property && !slices.Contains(t.listed, x.Property) && (shared && !defective || t.r.Causes[x.Property] != "") {
+			t.listed = append(t.listed, x.Property)
+		}
+	}
 }
 
 // write returns the text of the test script, with the expected reply after each request. For step
@@ -146,11 +204,15 @@ func (t *converter) record(ctx context.Context, name string) (string, error) {
 		}
 		return t.record(ctx, name)
 	}
+	t.list(good)
 	bad := good
 	if t.r.Settings.Defect != "" {
 		if bad, err = play(true); err != nil {
 			return "", err
 		}
+	}
+	if !slices.ContainsFunc(bad.Red, func(x verdict.Result) bool { return x.Property == t.property }) {
+		return "", errors.New("the property holds")
 	}
 	right, wrong = good.Answers, bad.Answers
 	for _, defective := range []bool{false, t.r.Settings.Defect != ""} {

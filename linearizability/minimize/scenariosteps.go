@@ -9,6 +9,7 @@ import (
 	"purgelab/impl/sim"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
 )
 
@@ -16,10 +17,11 @@ import (
 // faults. It uses one fixed set of options, such as whether requests overlap.
 type converter struct {
 	translation
-	r           *run.Result
-	property    string
-	steps       []scenarioStep
-	unsupported string // describes what the scenario language cannot express
+	r        *run.Result
+	property string
+	steps    []scenarioStep
+	listed   []string // see list
+	omitted  []string // the parts of the run that the scenario language cannot express
 }
 
 // scenarioStep is one line of a scenario.
@@ -44,8 +46,8 @@ func (t *converter) convert() {
 		s := &t.r.Workload.Steps[i]
 		words, ok := stepText(s)
 		if !ok {
-			t.unsupported = fmt.Sprintf("the scenario language cannot express %q", words)
-			return
+			t.omitted = append(t.omitted, fmt.Sprintf("the request %q", words))
+			continue
 		}
 		where := ""
 		if s.Request.Partition > 0 {
@@ -85,7 +87,18 @@ func (t *converter) convert() {
 		}
 		return -1
 	})
+	t.addClosingRequests()
 	t.restartArmed()
+	if t.behind {
+		isolate := scenarioStep{text: fmt.Sprintf("isolate r%d", t.leader%t.r.Settings.Replicas+1)}
+		t.steps = slices.Concat([]scenarioStep{isolate}, t.steps, []scenarioStep{{text: "heal"}, {text: "wait 150"}})
+	}
+	if t.outages {
+		t.addOutages()
+	}
+	if slices.ContainsFunc(t.r.Violations, func(v invariant.Violation) bool { return v.Property == t.property && v.Trial != "" }) {
+		t.steps = slices.Insert(t.steps, 0, scenarioStep{text: "trials all"})
+	}
 	if t.full {
 		t.steps = append(t.steps, scenarioStep{text: t.clientPrefix(0) + "append w", hasReply: true}, scenarioStep{text: "poll next c1", hasReply: true})
 	}
@@ -93,6 +106,31 @@ func (t *converter) convert() {
 		t.steps = append(t.steps, scenarioStep{text: fmt.Sprintf("look r%d", id), hasReply: true})
 	}
 	t.steps = append(t.steps, scenarioStep{text: "poll first", hasReply: true}, scenarioStep{text: "earliest", hasReply: true}, scenarioStep{text: "latest", hasReply: true})
+}
+
+// addClosingRequests adds an append and a purge for each partition, because the simulator ends every run with them.
+func (t *converter) addClosingRequests() {
+	for p := range t.r.Settings.Partitions {
+		for _, request := range []string{"append last", "purge"} {
+			if p > 0 {
+				request += fmt.Sprintf(" on p%d", p)
+			}
+			t.steps = append(t.steps, scenarioStep{text: t.clientPrefix(0) + request, hasReply: true})
+		}
+	}
+}
+
+// addOutages makes each machine in turn lose power and restart, after every request and at the end.
+func (t *converter) addOutages() {
+	var out []scenarioStep
+	for i, s := range t.steps {
+		out = append(out, s)
+		due := s.hasReply && !t.late && !strings.HasPrefix(s.text, "look ") || i == len(t.steps)-1
+		for id := 1; due && id <= t.r.Settings.Replicas; id++ {
+			out = append(append(out, scenarioStep{text: fmt.Sprintf("power-loss r%d", id)}), t.restartSteps(id)...)
+		}
+	}
+	t.steps = out
 }
 
 // asyncKinds lists the requests that a test script can run in the background while other steps proceed.
@@ -162,7 +200,7 @@ func (t *converter) fault(f *faults.Fault) {
 			t.restart(end, id)
 		case faults.Storm, faults.SlowDisk, faults.Isolate: // these only affect timing, which a scenario does not model
 		default:
-			t.unsupported = "the scenario language cannot express the fault " + string(f.Kind)
+			t.omitted = append(t.omitted, "the fault "+string(f.Kind))
 		}
 	}
 }

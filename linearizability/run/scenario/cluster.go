@@ -75,6 +75,8 @@ type machine struct {
 	downs int
 	// uninformed is set while no purge intent reaches the machine.
 	uninformed bool
+	// calls counts the disk calls since the step "trials", and is 0 before it.
+	calls int
 }
 
 // node is the replica of a partition on a machine.
@@ -83,6 +85,7 @@ type node struct {
 	*machine
 	ended   error // why the replica stopped by itself
 	rejoins int
+	tried   int // the value of calls at the last trial recovery
 }
 
 // newCluster boots a cluster and returns its first partition.
@@ -263,4 +266,5 @@ func (w *partition) step(n *node, in replica.Input) {
 	if n.Replica != nil {
 		w.watch.Stepped(w.now, n.ID, w.shard, n.Replica)
 	}
+	w.tryRecovery(n)
 }

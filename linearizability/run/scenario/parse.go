@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/internal/spelling"
@@ -73,6 +74,8 @@ func Parse(file, text string) (*Scenario, error) {
 	switch {
 	case s.powers && len(s.Designs) > 1 && slices.Contains(s.Designs, replica.ResetRecord) && slices.ContainsFunc(s.Policies, func(p replica.Policy) bool { return p != replica.Policy{} }):
 		return nil, end.bad(1, "a replicated policy with power-loss needs a separate file for reset-record, which restarts op numbers where the other designs start a new incarnation")
+	case slices.ContainsFunc(s.Steps, func(x Step) bool { return x.verb == "trials" }) && (s.damages || slices.ContainsFunc(s.Ways(), func(w Way) bool { return host.Volatile(w.Design, w.Policy) })):
+		return nil, end.bad(1, "trials cannot be combined with damage to a disk, or with reset-record under a replicated policy")
 	case s.recreate > 0 && slices.ContainsFunc(s.Ways(), s.mayLoseWrites):
 		return nil, end.bad(1, "recreate requires persisted messages and bookmarks, and no replace-disk step")
 	case s.replaces && slices.Contains(s.Designs, replica.ResetRecord):
@@ -89,8 +92,6 @@ func Parse(file, text string) (*Scenario, error) {
 		return nil, end.bad(1, "the scenario has no steps")
 	case (s.Defect == "") != (s.Red == ""):
 		return nil, end.bad(1, "the header must have both \"defect:\" and \"red:\", or neither")
-	case s.Defect != "" && !s.driven && !slices.ContainsFunc(s.Steps, func(x Step) bool { return x.Want != x.Wrong }):
-		return nil, end.bad(1, "defect %s requires a !! line with the answer that it changes", s.Defect)
 	}
 	return s, nil
 }

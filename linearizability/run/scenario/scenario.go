@@ -4,7 +4,7 @@
 //
 // A scenario passes if every step gives that answer, the invariants hold and the client
 // history is linearizable. With its defect enabled, it must instead give the answers on the
-// lines that start with !!, and violate the property that the file names. A line that starts
+// lines that start with !!, if any, and violate the property that the file names. A line that starts
 // with ~~ records the answer that a bug report observed. The header fields listed and refuses
 // are described at Scenario. A file that was cut off between two lines cannot be detected.
 //
@@ -23,6 +23,7 @@
 //	cluster.go         its machines and replicas; scheduler.go, its clock and elections
 //	client.go          its clients and their history
 //	fault.go           crashes and inspection; fired.go, which faults fired
+//	trials.go          recoveries from copies of a disk
 //	plane.go           new incarnations; sequence.go, restarted op numbers
 //	observed.go        the history as a bug report describes it
 //

@@ -83,6 +83,7 @@ func init() {
 
 		"crash":      onNodes(readCrash(false)),
 		"power-loss": onNodes(readCrash(true)),
+		"trials":     onNodes(fixedNode((*partition).startTrials)),
 		"restart":    onNodes(fixedNode((*partition).restart)),
 		"arm":        onNode(false, readArm),
 		"fault":      onNode(false, readFault),
