@@ -17,6 +17,7 @@ import (
 	"purgelab/internal/output"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/lostwrite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -117,7 +118,12 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 		}
 		return &exitError{exitUsage, fmt.Errorf("%s: %w", dir, err)}
 	}
-	if err := f.save(out, r); err != nil {
+	rec, err := r.Run.Record()
+	if err != nil {
+		return err
+	}
+	lost := findLostWrites(cmd, r.Run.Settings, rec)
+	if err := f.save(out, r, lost); err != nil {
 		return err
 	}
 	if r.Ended == nil {
@@ -130,9 +136,9 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 		said = f.saveScenario(cmd.Context(), r)
 	}
 	if jsonWanted(cmd) {
-		err = minimizeJSON(cmd.OutOrStdout(), r, out)
+		err = minimizeJSON(cmd.OutOrStdout(), r, lost, out)
 	} else {
-		err = printMinimized(cmd.OutOrStdout(), r, out)
+		err = printMinimized(cmd.OutOrStdout(), r, lost, out)
 	}
 	switch {
 	case err != nil:
@@ -190,13 +196,13 @@ func (f *minimizeFlags) claim(out string) error {
 
 // save writes the minimized run, with settings that refer to its own plan and workload
 // files.
-func (f *minimizeFlags) save(out string, r *minimize.Result) error {
+func (f *minimizeFlags) save(out string, r *minimize.Result, lost *lostwrite.Report) error {
 	s := &r.Run.Settings
 	s.Faults, s.Workload = filepath.Join(out, run.PlanFile), filepath.Join(out, run.ScriptFile)
 	if r.Faults == 0 {
 		s.Faults = "none"
 	}
-	return rundir.Write(context.Background(), out, r.Run)
+	return rundir.Write(out, r.Run, lost)
 }
 
 // scenarioKind says which file --scenario may replace.
@@ -216,12 +222,13 @@ func (f *minimizeFlags) saveScenario(ctx context.Context, r *minimize.Result) er
 	return output.Write(f.scenario, f.scenarioKind(), output.Bytes(text))
 }
 
-func printMinimized(w io.Writer, r *minimize.Result, out string) error {
+func printMinimized(w io.Writer, r *minimize.Result, lost *lostwrite.Report, out string) error {
 	var b bytes.Buffer
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(&b, "%-9s %s\n", name, fmt.Sprintf(format, args...))
 	}
 	line("violated", "%s: %s", r.Property, why(r.Property, r.Reason))
+	printLostWrites(&b, "", lost)
 	line("from", "%s, %s", plural(r.BeforeOps, "operation"), plural(r.BeforeFaults, "fault"))
 	line("to", "%s, %s, in %s", plural(r.Ops, "operation"), plural(r.Faults, "fault"), plural(r.Runs, "run"))
 	for _, l := range minimize.Lines(r.Run.Plan, r.Run.Workload) {
@@ -236,7 +243,7 @@ func printMinimized(w io.Writer, r *minimize.Result, out string) error {
 	return err
 }
 
-func minimizeJSON(w io.Writer, r *minimize.Result, out string) error {
+func minimizeJSON(w io.Writer, r *minimize.Result, lost *lostwrite.Report, out string) error {
 	return writeJSON(w, struct {
 		Property   string   `json:"property"`
 		Reason     string   `json:"reason"`
@@ -249,6 +256,8 @@ func minimizeJSON(w io.Writer, r *minimize.Result, out string) error {
 		Replay     string   `json:"replay"`
 		Dir        string   `json:"dir"`
 		Complete   bool     `json:"complete"`
+
+		LostWrites *lostwrite.Report `json:"lostWrites,omitempty"`
 	}{r.Property, r.Reason, r.BeforeOps, r.BeforeFaults, r.Ops, r.Faults, r.Runs,
-		minimize.Lines(r.Run.Plan, r.Run.Workload), r.Run.Settings.Replay(), out, r.Ended == nil})
+		minimize.Lines(r.Run.Plan, r.Run.Workload), r.Run.Settings.Replay(), out, r.Ended == nil, lost})
 }

@@ -18,6 +18,7 @@ import (
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/invariant"
+	"purgelab/linearizability/run/lostwrite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -38,6 +39,10 @@ flags, which reproduce it without --vary. Add --variant any to include the varia
 in-place in that choice. With --explore, the seed chooses as in the default sweep.
 
 The line "tested" counts the situations that 'purgelab sweep --help' describes.
+
+If the first violation needs a power loss, the lines "dropped" and "missing" name the
+changes that must survive it and the fsyncs that would save them, with their source
+lines. With --out, they are also saved in lost-writes.json.
 
 With --out, the directory receives:
 
@@ -78,23 +83,25 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 			}
 			defer r.Close()
 			logRun(logger(cmd), r)
-			if out != "" {
-				if err := rundir.Write(cmd.Context(), out, r); err != nil {
-					return err
-				}
-			}
 			rec, err := r.Record()
 			if err != nil {
 				return err
+			}
+			lost := findLostWrites(cmd, s, rec)
+			if out != "" {
+				if err := rundir.Write(out, r, lost); err != nil {
+					return err
+				}
 			}
 			if jsonWanted(cmd) {
 				err = writeJSON(cmd.OutOrStdout(), struct {
 					*run.Record
 					// Listed says, for each violated property, whether a documented cause explains it.
-					Listed map[string]string `json:"listed,omitempty"`
-				}{rec, listings(r.Causes, r.Violated())})
+					Listed     map[string]string `json:"listed,omitempty"`
+					LostWrites *lostwrite.Report `json:"lostWrites,omitempty"`
+				}{rec, listings(r.Causes, r.Violated()), lost})
 			} else {
-				err = printRun(cmd.OutOrStdout(), rec, out, f.vary || f.explore)
+				err = printRun(cmd.OutOrStdout(), rec, lost, out, f.vary || f.explore)
 			}
 			if err != nil {
 				return err
@@ -126,7 +133,7 @@ func claimRunDir(dir string, s *run.Settings, force bool) error {
 }
 
 // printRun prints the settings, the injected faults and the verdicts of a run.
-func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
+func printRun(w io.Writer, r *run.Record, lost *lostwrite.Report, dir string, varied bool) error {
 	var b bytes.Buffer
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(&b, "%-9s %s\n", name, fmt.Sprintf(format, args...))
@@ -171,6 +178,9 @@ func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
 		line(x.Verdict.String(), "%s", strings.TrimSuffix(name+": "+why(x.Property, x.Reason), ": "))
 		if err := printShown(&b, strings.Repeat(" ", 10), x.Shown); err != nil {
 			return err
+		}
+		if first == 0 {
+			printLostWrites(&b, "", lost)
 		}
 	}
 	for _, cause := range slices.Compact(slices.Sorted(maps.Values(r.Causes))) {

@@ -22,6 +22,7 @@ import (
 	"purgelab/internal/text"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/lostwrite"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
 )
@@ -136,7 +137,7 @@ was not executed, 3 bad usage.`,
 				return queueError(err)
 			}
 			recordSweep(&cases, sum, time.Since(begin))
-			pages := writePages(cmd, sum, validator)
+			pages := writePages(cmd, s, sum, validator)
 			if jsonWanted(cmd) {
 				err = sweepJSON(cmd.OutOrStdout(), sum, validator, pages)
 			} else {
@@ -226,18 +227,39 @@ func warnOneSeed(cmd *cobra.Command, arg string, seed uint64) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --seeds %d ran only seed %[1]d; for %[1]d seeds, use --seeds 1..%[1]d\n", seed)
 }
 
-// writePages writes the HTML page of the shortest run of each group of failures, and returns the paths
+// runPage is the HTML page of a run, and the lost writes that it names, if any.
+type runPage struct {
+	file string
+	lost *lostwrite.Report
+}
+
+// writePage searches a saved run with the given settings for lost writes, and writes its page.
+func writePage(cmd *cobra.Command, s run.Settings, dir string) (runPage, error) {
+	rec, err := run.ReadRecord(dir)
+	if err != nil {
+		return runPage{}, err
+	}
+	page := runPage{filepath.Join(dir, rundir.ReportFile), findLostWrites(cmd, s, &rec)}
+	if err := rundir.WriteLostWrites(dir, page.lost); err != nil {
+		return runPage{}, err
+	}
+	return page, rundir.WriteReport(dir)
+}
+
+// writePages writes the HTML page of the shortest run of each group of failures, and returns the pages
 // by seed. A page that cannot be written is only a warning, because the verdict does not depend on it.
-func writePages(cmd *cobra.Command, s *run.Summary, validator *run.TraceJudge) map[uint64]string {
+func writePages(cmd *cobra.Command, of run.Settings, s *run.Summary, validator *run.TraceJudge) map[uint64]runPage {
 	_, secondary := sweeps.CountTraces(s, validator)
-	pages := map[uint64]string{}
+	pages := map[uint64]runPage{}
 	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(secondary)) {
-		if r := &g.Cheapest; pages[r.Seed] == "" {
-			if err := rundir.WriteReport(r.Dir); err != nil {
+		if r := &g.Cheapest; pages[r.Seed].file == "" {
+			of.Seed = r.Seed
+			page, err := writePage(cmd, of, r.Dir)
+			if err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: cannot write the page of seed %d: %v\n", r.Seed, err)
 				continue
 			}
-			pages[r.Seed] = filepath.Join(r.Dir, rundir.ReportFile)
+			pages[r.Seed] = page
 		}
 	}
 	return pages
@@ -269,7 +291,7 @@ func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 	return &run.TraceJudge{Tool: tool, Spec: spec, SpecFlag: cmd.Flag("spec").Value.String()}, nil
 }
 
-func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
+func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge, pages map[uint64]runPage) error {
 	events := tabular.Table{Header: []string{"event", "count"}}
 	for _, c := range effects.Summary(&s.Effects) {
 		events.Add(c.Name, c.N)
@@ -329,13 +351,14 @@ func printGroup(b *bytes.Buffer, g *run.Group) {
 }
 
 // printGroups prints each group of similar runs: its shortest run, and then the other runs' seeds.
-func printGroups(b *bytes.Buffer, groups []run.Group, pages map[uint64]string) {
+func printGroups(b *bytes.Buffer, groups []run.Group, pages map[uint64]runPage) {
 	for _, g := range groups {
 		r := g.Cheapest
 		b.WriteByte('\n')
 		printGroup(b, &g)
-		if page := pages[r.Seed]; page != "" {
-			fmt.Fprintf(b, "  %s\n", page)
+		if page := pages[r.Seed]; page.file != "" {
+			fmt.Fprintf(b, "  %s\n", page.file)
+			printLostWrites(b, "  ", page.lost)
 		}
 		if len(g.Others) > 0 {
 			fmt.Fprintf(b, "  some of these runs first violate %s\n", strings.Join(g.Others, ", "))
@@ -377,7 +400,7 @@ func manyRuns() {
 }
 
 // sweepJSON prints each run that did not pass, then the totals.
-func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
+func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map[uint64]runPage) error {
 	for _, list := range [][]run.Failure{s.Reds, s.Undecided} {
 		for _, r := range list {
 			if err := writeJSON(w, struct {
@@ -385,7 +408,9 @@ func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map
 				// Listed says, for each violated property, whether a documented cause explains it.
 				Listed map[string]string `json:"listed,omitempty"`
 				Page   string            `json:"page,omitempty"` // of the shortest run of a group
-			}{r, listings(r.Causes, r.Violated), pages[r.Seed]}); err != nil {
+				// LostWrites is searched for only in a run that has a page.
+				LostWrites *lostwrite.Report `json:"lostWrites,omitempty"`
+			}{r, listings(r.Causes, r.Violated), pages[r.Seed].file, pages[r.Seed].lost}); err != nil {
 				return err
 			}
 		}

@@ -48,7 +48,8 @@ type violationData struct {
 	Action    observe.Action `json:"action,omitempty"`
 	read      string         // if Action is "Answer", the name of the operation answered
 	// Purge is the removal that lastPurges chose. The page keeps it, however far away it is.
-	Purge *purgeKey `json:"purge,omitempty"`
+	Purge *purgeKey   `json:"purge,omitempty"`
+	Lost  *LostWrites `json:"lost,omitempty"`
 }
 
 // purgeKey holds the fields of opData that identify a removal.
@@ -157,13 +158,18 @@ func newCollector(r *Run, budget int) *collector {
 		events: newNearest[tracedEvent](budget * 50 / 100), states: newNearest[step](budget * 50 / 100),
 	}
 	for _, v := range r.Violations {
-		d := violationData{At: v.At, Partition: v.Partition, Replica: v.Replica, Event: v.Event, Action: v.Action, Ops: v.Ops}
+		d := violationData{At: v.At, Partition: v.Partition, Replica: v.Replica, Event: v.Event, Action: v.Action, Ops: v.Ops, Lost: v.Lost}
 		if v.Action == "Answer" {
 			d.read, _, _ = strings.Cut(v.Request, " ")
 		}
 		c.data.Violations = append(c.data.Violations, d)
 		c.data.End = max(c.data.End, v.At)
 		c.anchors = append(c.anchors, v.At)
+		if v.Lost != nil {
+			for _, w := range v.Lost.Writes {
+				c.anchors = append(c.anchors, w.At)
+			}
+		}
 		for _, s := range v.Shown[max(len(v.Shown)-4, 0):] {
 			c.anchors = append(c.anchors, s.Call)
 		}

@@ -162,6 +162,11 @@ type Violation struct {
 	// Want and Got are the values that disagree, and Error is the replica's error behind the violation.
 	Want, Got, Error string
 
+	// Finding is a clause that says what was lost or returned. The headline joins it to the promise, and Reason follows.
+	Finding string
+	// Lost, if not nil, names the dropped writes that the violation needs.
+	Lost *LostWrites
+
 	// Harm holds, for a counterexample of TLC, the part of the property that fails and its values.
 	Harm []Detail
 }

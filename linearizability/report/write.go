@@ -229,7 +229,12 @@ func sentence(s string) string {
 }
 
 // headline states what went wrong. It keeps the case of the reason, which may begin with a name.
-func headline(v Violation) string { return cmp.Or(v.Reason, v.Property+" is violated") }
+func headline(v Violation) string {
+	if v.Finding != "" {
+		return strings.TrimSuffix(v.Promise, ".") + ", but " + v.Finding + "."
+	}
+	return cmp.Or(v.Reason, v.Property+" is violated")
+}
 
 // involvedRow is a row of the table of a violation's operations.
 type involvedRow struct {

@@ -103,7 +103,7 @@ func DirFiles(dir string) ([]string, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, &output.Error{Err: err}
 	}
-	fixed := []string{HistoryFile, TraceFile, PlanFile, ScriptFile, RecordFile, RejectedFile, ReportFile}
+	fixed := []string{HistoryFile, TraceFile, PlanFile, ScriptFile, RecordFile, RejectedFile, LostWritesFile, ReportFile}
 	var files []string
 	for _, e := range entries {
 		page, _ := filepath.Match("porcupine-p*.html", e.Name())

@@ -307,7 +307,7 @@ func (d *demo) keep(ctx context.Context, s run.Settings) error {
 	}
 	name := fmt.Sprintf("%s-seed-%d", cluster, s.Seed)
 	dir := filepath.Join(d.Out, name)
-	if err := rundir.Write(ctx, dir, r); err != nil {
+	if err := rundir.Write(dir, r, nil); err != nil {
 		return err
 	}
 	stored, err := rundir.Read(dir)

@@ -72,7 +72,7 @@ func TestSameSeedGivesTheSamePage(t *testing.T) {
 		r, err := run.Run(t.Context(), run.Settings{Seed: 3, Design: "reset-record", Faults: "all", Ops: 100})
 		require.NoError(t, err)
 		dir := t.TempDir()
-		require.NoError(t, Write(t.Context(), dir, r))
+		require.NoError(t, Write(dir, r, nil))
 		text, err := os.ReadFile(filepath.Join(dir, ReportFile))
 		require.NoError(t, err)
 		return string(text)

@@ -1,11 +1,10 @@
 // Package rundir writes and reads the directory of a run and builds its HTML report.
 //
-// A run directory holds the files of run.Result.Write and report.html. It never holds
-// files of two different runs.
+// A run directory holds the files of run.Result.Write, lost-writes.json and report.html. It never
+// holds files of two different runs.
 package rundir
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/lostwrite"
 )
 
 // ReportFile is the name of the HTML report in the directory of a run or of the demo.
@@ -34,10 +34,13 @@ func CheckReusable(dir string, s *run.Settings) error {
 	return nil
 }
 
-// Write writes the files of a simulated run into dir.
-func Write(_ context.Context, dir string, r *run.Result) error {
+// Write writes the files of a simulated run into dir. lost may be nil.
+func Write(dir string, r *run.Result, lost *lostwrite.Report) error {
 	if err := r.Write(dir); err != nil {
 		return fmt.Errorf("run: %w", err)
+	}
+	if err := WriteLostWrites(dir, lost); err != nil {
+		return err
 	}
 	return WriteReport(dir)
 }
@@ -57,7 +60,8 @@ type Run struct {
 	dir       string
 	record    run.Record
 	plan      *faults.Plan
-	rejection string // why the specification rejects the trace; empty if it does not
+	rejection string            // why the specification rejects the trace; empty if it does not
+	lost      *lostwrite.Report // nil if the directory has none
 }
 
 // Read reads a run directory, except for the history and the trace, which can be large.
@@ -80,5 +84,8 @@ func Read(dir string) (*Run, error) {
 		return nil, err
 	}
 	r.rejection = string(rejected)
+	if r.lost, err = readLostWrites(dir); err != nil {
+		return nil, err
+	}
 	return r, nil
 }

@@ -46,6 +46,10 @@ func (r *Run) violations() []report.Violation {
 		case len(x.Shown) > 0:
 			placeInHistory(&v, x.Shown)
 		}
+		if r.lost != nil && r.lost.Property == x.Property {
+			v.Lost = lostOnPage(r.lost)
+		}
+		v.Finding = finding(&v, r.record.First(x.Property))
 		out = append(out, v)
 	}
 	return out

@@ -67,5 +67,8 @@ func (d *Disk) copyNodes(all []*node, adjust func(original, copied *node)) *Disk
 	}
 	c.root = nodes[d.root]
 	c.visit = d.visit
+	if d.witness != nil {
+		c.witness = d.witness.Copied()
+	}
 	return c
 }

@@ -65,6 +65,7 @@ type Disk struct {
 	logging bool
 	calls   []Call
 	origin  any // see SetOrigin
+	witness Witness
 
 	capacity Capacity
 	unlinked []*node // files that lost a name while they were open
@@ -154,14 +155,16 @@ func (d *Disk) before(boot uint64, c Call) (after func() error, err error) {
 	if d.watch != nil {
 		d.watch(c.Label)
 	}
-	if d.hook == nil {
-		return ok, nil
+	action := Continue
+	if d.hook != nil {
+		action = d.hook(c.Label, c.Path)
 	}
-	switch d.hook(c.Label, c.Path) {
-	case CrashBefore:
+	if action == CrashBefore {
 		d.crashed = true
 		return nil, d.fail(c, vfs.ErrCrashed)
-	case CrashAfter:
+	}
+	d.announce(c)
+	if action == CrashAfter {
 		return func() error {
 			d.crashed = true
 			return d.fail(c, vfs.ErrCrashed)

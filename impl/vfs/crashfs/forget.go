@@ -64,13 +64,19 @@ func (f *file) Forget() error {
 	if err := f.check("forget"); err != nil {
 		return err
 	}
+	f.doom()
+	return nil
+}
+
+// doom makes sure that the file's unsynced changes never become durable.
+func (f *file) doom() {
+	f.d.announce(Call{Op: FailedSync, Path: f.path})
 	for i := range f.n.undo {
 		if f.n.undo[i].fate == undecided {
 			f.n.undo[i].fate = lost
 			f.n.lost = true
 		}
 	}
-	return nil
 }
 
 // ForgetData is like Forget for a file of a Disk, but spares the changes of its length. Journaling file
@@ -90,6 +96,10 @@ func (f *file) Evict() error {
 	if err := f.check("evict"); err != nil {
 		return err
 	}
+	f.doom()
+	if f.d.witness != nil {
+		f.d.witness.Drops(f.d, Eviction)
+	}
 	if len(f.n.undo) > 0 {
 		f.n.keepBytes(func(int) bool { return false })
 	}
@@ -103,6 +113,7 @@ func (f *files) ForgetNames(path string) error {
 	if f.dead() || n == nil || !n.dir {
 		return f.d.fail(Call{Op: "forget", Path: path}, vfs.ErrNotExist)
 	}
+	f.d.announce(Call{Op: FailedSyncDir, Path: path})
 	for i := range n.pending {
 		if p := &n.pending[i]; p.fate == undecided && p.both == nil {
 			p.fate, n.lost = lost, true

@@ -49,8 +49,7 @@ func (u *undo) pieces() int {
 // PowerLossAs simulates a power loss whose outcome the caller chooses. m says, for each unsynced
 // change in order, whether it survives. Changes without an entry in m are lost, so nil loses all.
 func (d *Disk) PowerLossAs(m Image) {
-	d.boot++
-	d.crashed = false
+	d.cutPower()
 	next := 0
 	keep := func(int) bool {
 		next++

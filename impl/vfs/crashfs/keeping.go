@@ -23,8 +23,7 @@ func (c Change) Names() bool { return c.From != "" || c.To != "" }
 // PowerLossKeeping is PowerLoss, with keep deciding whether each change survives. For a write it
 // is called once per sector, and once for the length.
 func (d *Disk) PowerLossKeeping(keep func(Change) bool) {
-	d.boot++
-	d.crashed = false
+	d.cutPower()
 	nodes, paths := d.reachable(), d.paths()
 	for _, n := range nodes {
 		c := Change{Path: paths[n]}

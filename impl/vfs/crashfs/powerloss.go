@@ -15,8 +15,7 @@ import (
 // pattern (see type draw) and then one decision per unsynced operation. A write takes one decision
 // per sector, and then one for the length if it extended the file.
 func (d *Disk) PowerLoss(r *rand.Rand) {
-	d.boot++
-	d.crashed = false
+	d.cutPower()
 	for _, n := range d.reachable() {
 		if n.dir {
 			n.loseNames(r)
@@ -82,7 +81,7 @@ func (n *node) keepBytes(draw func(i int) bool) {
 	for i, u := range n.undo {
 		keep := u.fate.or(draw)
 		if u.trunc {
-			if keep(i) {
+			if survives(u.origin, Metadata, keep(i)) {
 				length = u.off
 				n.data.resize(min(n.data.size, length))
 			}
@@ -91,12 +90,12 @@ func (n *node) keepBytes(draw func(i int) bool) {
 		end := u.off + u.n
 		for at := u.off; at < end; {
 			next := min((at/Sector+1)*Sector, end)
-			if !u.dataLost && keep(i) {
+			if survives(u.origin, at, !u.dataLost && keep(i)) {
 				n.data.write(written[i][at-u.off:next-u.off], at)
 			}
 			at = next
 		}
-		if end > u.prev && keep(i) {
+		if end > u.prev && survives(u.origin, Metadata, keep(i)) {
 			length = max(length, end)
 		}
 	}
@@ -144,7 +143,7 @@ func (n *node) keepNames(draw func(i int) bool) {
 			keep = draw(i)
 			b.made, b.keep = true, keep
 		}
-		if keep {
+		if survives(op.origin, Metadata, keep) {
 			names = op.apply(names)
 		}
 	}

@@ -55,7 +55,13 @@ const (
 
 // describe says what an outcome of the snapshot keeps and drops.
 func (s *Snapshot) describe(o outcome) *Loss {
-	l := &Loss{OnlyPOSIX: !s.possibleOnExt4(o)}
+	l := o.describe()
+	l.OnlyPOSIX = !s.possibleOnExt4(o)
+	return l
+}
+
+func (o outcome) describe() *Loss {
+	l := &Loss{}
 	for i, end := range o.visibleEnds() {
 		c := &o[i]
 		switch {

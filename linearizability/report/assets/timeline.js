@@ -108,6 +108,7 @@ class Timeline {
     this.drawFaults();
     this.drawClients();
     this.drawReplicas();
+    this.drawLostWrites();
     this.element.setAttribute('height', this.y + 2);
     this.element.replaceChildren(svg('g', {}, this.shapes, this.axis(), this.moments(), this.pins,
       svg('rect', {class: 'gutter', width: GUTTER, height: this.y}), this.labels));
@@ -224,6 +225,21 @@ class Timeline {
       const list = this.viewer.stepsByPartition.get(partition);
       this.drawBands(list, column, y);
       this.drawEvents(list.filter(s => s.replica === column + 1 && this.overlaps(s.t, s.t)), y);
+    });
+  }
+
+  // drawLostWrites shows each dropped write as a bar that lasts until the power loss.
+  drawLostWrites() {
+    const lost = this.viewer.current?.lost, click = () => this.viewer.showDiskCalls();
+    lost?.writes.forEach((write, i) => {
+      const y = this.lane(i === 0 ? `disk of replica ${lost.replica}` : '');
+      if (!this.overlaps(write.at, lost.at)) return;
+      const text = `lost write: ${write.label}`, width = text.length * CHARACTER + 10, x = this.x(write.at), end = this.x(lost.at);
+      const fits = width < Math.min(end, GUTTER + this.width) - Math.max(x, GUTTER), left = x - width > GUTTER;
+      this.bar(write.at, lost.at, y, {class: 'op culprit lost', click}, write.text, text);
+      if (!fits) this.shapes.push(svg('text', {x: left ? x - 8 : end + 12, y: y + 13.5, 'text-anchor': left ? 'end' : 'start'}, text));
+      this.pins.push(svg('path', {class: 'event crash', d: SYMBOLS.crash, transform: `translate(${end + 4} ${y + 9.5})`, click},
+        svg('title', {}, lost.event)));
     });
   }
 

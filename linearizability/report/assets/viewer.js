@@ -110,10 +110,12 @@ class Viewer {
     if (this.stepper) {
       const all = this.data.steps.items;
       const steps = v ? all.filter(s => s.t <= v.at && (v.partition < 0 || s.partition === v.partition)) : [];
-      const now = steps.filter(s => s.t === v.at && s.replica === v.replica && !BACKGROUND.has(s.action));
+      // A trial recovery is no step of the run, so the steps of its millisecond are not to blame.
+      const now = steps.filter(s => !v.lost?.trial && s.t === v.at && s.replica === v.replica && !BACKGROUND.has(s.action));
       this.decisiveStep = steps.find(s => s.n === v.event) ?? now.find(s => s.action === v.action) ??
         now.findLast(s => v.ops?.includes(s.op)) ?? now.at(-1);
-      this.stepper.show(this.decisiveStep ?? steps.at(-1) ?? all[0]);
+      const written = v?.lost && steps.find(s => s.t >= v.lost.writes[0].at && s.replica === v.lost.replica);
+      this.stepper.show(this.decisiveStep ?? written ?? steps.at(-1) ?? all[0]);
     }
     if (!this.timeline) return;
     this.client.value = '';
@@ -135,10 +137,17 @@ class Viewer {
       const crowded = operations.filter(op => op.start >= t && op.start <= to).length > OPERATIONS_IN_VIEW;
       if (t < from && !crowded && gaps(this.data.operations, t, to).length === 0) from = t;
     }
+    from = Math.min(from, v.lost?.writes[0].at ?? from);
     const span = Math.max(to - from, 10);
     const before = operations.filter(op => op.start < from).at(-CONTEXT)?.start ?? 0;
     const after = operations.filter(op => op.start > to)[CONTEXT]?.start ?? to;
     return [clamp(before, from - 3 * span, from - span / 12), clamp(after, to + span / 8, to + span)];
+  }
+
+  showDiskCalls() {
+    const calls = this.cards[this.violation].querySelector('.calls');
+    calls.open = true;
+    calls.querySelector('.decisive')?.scrollIntoView({block: 'center'});
   }
 
   applyFilters() {

@@ -59,6 +59,8 @@ type Account struct {
 	Dropped []string
 	// Missing describes the fsyncs that would have saved them.
 	Missing []string
+	// MissingAfter holds, for each of those, the number of the call that it must follow.
+	MissingAfter []int
 	// NoFsyncInTime is set if all belong to the requests that the power losses have interrupted, so that no fsync is missing.
 	NoFsyncInTime bool
 }
@@ -90,7 +92,7 @@ func Describe(run []Request, irrelevant func(path string) bool) (a Account) {
 			if OriginOf(run[:at], missing.Number).Inherited { // a fault has prevented the request's own fsync
 				text = "in the recovery or a later request, " + text
 			}
-			a.Missing = append(a.Missing, text)
+			a.Missing, a.MissingAfter = append(a.Missing, text), append(a.MissingAfter, missing.Number)
 		}
 	}
 	a.NoFsyncInTime = dropped && inFlight && len(a.Missing) == 0

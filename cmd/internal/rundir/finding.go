@@ -1,0 +1,47 @@
+package rundir
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/internal/excerpt"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run/invariant"
+)
+
+// maxClause is the number of characters of a violation's own text that a headline has room for.
+const maxClause = 160
+
+// finding says in one clause what was lost or returned. seen is nil unless an invariant has shown the violation.
+func finding(v *report.Violation, seen *invariant.Violation) string {
+	if seen == nil {
+		if len(v.Shown) == 0 {
+			return ""
+		}
+		last := v.Shown[len(v.Shown)-1]
+		return fmt.Sprintf("“%s” returned “%s”", excerpt.Head(last.Request, maxClause/2), excerpt.Head(last.Answer, maxClause/2))
+	}
+	what := seen.Text
+	if seen.Error != "" {
+		what, _, _ = strings.Cut(what, seen.Error)
+	}
+	what, _, _ = strings.Cut(what, "\n")
+	what, _, _ = strings.Cut(what, "; ")
+	what = excerpt.Head(strings.TrimRight(strings.TrimPrefix(what, "after "+seen.Trial+" at this point: "), ":,( "), maxClause)
+	switch {
+	case what == "":
+		return ""
+	case seen.Final || seen.Replica == 0:
+	case strings.HasPrefix(what, "would "):
+		what = fmt.Sprintf("replica %d %s", seen.Replica, what)
+	default:
+		what = fmt.Sprintf("on replica %d, %s", seen.Replica, what)
+	}
+	switch {
+	case v.Lost != nil && seen.Error != "": // the error is too long, and the write says more
+		return what + ", because its disk had lost " + v.Lost.Writes[0].Text
+	case seen.Trial != "":
+		return "after " + seen.Trial + ", " + what
+	}
+	return what
+}
