@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"purgelab/internal/cmdline"
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/secrets"
 )
 
 // ReplayCommand returns the command that replays script s from a file, with the options that a

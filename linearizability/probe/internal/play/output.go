@@ -13,11 +13,11 @@ import (
 
 	"purgelab/internal/excerpt"
 	"purgelab/internal/output"
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/secrets"
 )
 
 // PanicLog is the file in the directory of logs that holds the stack of each internal error.
