@@ -1,6 +1,6 @@
-// Package secrets keeps a user's login and commands out of a probe's output directory, which is meant to be shared.
+// Package secrets keeps a user's login and commands out of reports, which are meant to be shared.
 //
-// The probe writes no command there, but the programs that it starts may print their arguments. Any argument may be a
+// purgelab writes no command there, but the programs that it starts may print their arguments. Any argument may be a
 // password, so this package removes all but the names of programs, flags, variables and existing files. It also removes
 // each run of letters and digits in an argument, because a program may print only a part of a URL, or escape it.
 package secrets
@@ -21,7 +21,8 @@ import (
 const minLength = 4
 
 var (
-	flag = regexp.MustCompile(`^(--[a-zA-Z][\w.-]*|-[a-zA-Z])$`)
+	flag   = regexp.MustCompile(`^(--[a-zA-Z][\w.-]*|-[a-zA-Z])$`)
+	goFlag = regexp.MustCompile(`^-[a-z][a-z-]+$`)
 	// named matches a word such as --flag=value or VARIABLE=value.
 	named       = regexp.MustCompile(`(?s)^[\w.-]+=([^=].*)$`)
 	placeholder = regexp.MustCompile(`\{[a-z][a-z0-9_-]*\}`)
@@ -30,19 +31,21 @@ var (
 	common = regexp.MustCompile(`^(\pL+|\PL+)$`)
 )
 
-// Sources holds what a user has given to a probe.
+// Sources holds what a user has given to purgelab.
 type Sources struct {
 	// Login holds the password and the token.
 	Login []string
 	// Commands are shell commands, and Arguments the arguments of a program.
 	Commands, Arguments []string
+	// GoFlags spares the word "segment" if an argument is -segment. It may also be a flag with its value, so "egment" is removed.
+	GoFlags bool
 }
 
 // Filter removes secrets from texts.
 type Filter struct {
 	// Foreign is for what another program has written.
 	Foreign *strings.Replacer
-	// Own is for the probe's messages, which have already had Foreign applied to their quotations. It spares plain words and
+	// Own is for purgelab's messages, which have already had Foreign applied to their quotations. It spares plain words and
 	// numbers, so that the argument "broker" does not garble them.
 	Own *strings.Replacer
 }
@@ -54,6 +57,13 @@ func New(s Sources) Filter {
 		found.addCommand(command)
 	}
 	found.addArguments(s.Arguments)
+	for _, word := range s.Arguments {
+		if s.GoFlags && goFlag.MatchString(word) {
+			for _, name := range strings.Split(word[1:], "-") {
+				found[name] = name
+			}
+		}
+	}
 	for _, text := range s.Login {
 		found[text] = login
 	}
@@ -69,7 +79,7 @@ func New(s Sources) Filter {
 	return Filter{strings.NewReplacer(foreign...), strings.NewReplacer(own...)}
 }
 
-// set maps each secret to its replacement, which is login or argument.
+// set maps each secret to its replacement, which is login or argument, and a spared word to itself.
 type set map[string]string
 
 const login, argument = "[secret]", "[argument]"
