@@ -108,10 +108,10 @@ func (t *converter) convert() {
 	t.steps = append(t.steps, scenarioStep{text: "poll first", hasReply: true}, scenarioStep{text: "earliest", hasReply: true}, scenarioStep{text: "latest", hasReply: true})
 }
 
-// addClosingRequests adds an append and a purge for each partition, because the simulator ends every run with them.
+// addClosingRequests adds reads, an append and a purge for each partition, because the simulator ends every run with them.
 func (t *converter) addClosingRequests() {
 	for p := range t.r.Settings.Partitions {
-		for _, request := range []string{"append last", "purge"} {
+		for _, request := range []string{"earliest", "latest", "poll first", "append last", "purge"} {
 			if p > 0 {
 				request += fmt.Sprintf(" on p%d", p)
 			}
