@@ -231,7 +231,7 @@ func sentence(s string) string {
 // headline states what went wrong. It keeps the case of the reason, which may begin with a name.
 func headline(v Violation) string {
 	if v.Finding != "" {
-		return strings.TrimSuffix(v.Promise, ".") + ", but " + v.Finding + "."
+		return strings.TrimSuffix(v.Promise, ".") + ", yet " + v.Finding + "."
 	}
 	return cmp.Or(v.Reason, v.Property+" is violated")
 }

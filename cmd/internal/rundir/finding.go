@@ -2,6 +2,7 @@ package rundir
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"purgelab/internal/excerpt"
@@ -11,6 +12,9 @@ import (
 
 // maxClause is the number of characters of a violation's own text that a headline has room for.
 const maxClause = 160
+
+// predicate matches the text of a violation that begins with a verb, whose subject is the replica.
+var predicate = regexp.MustCompile(`^(would|lost|has|is|sent|[a-z]+ed) `)
 
 // finding says in one clause what was lost or returned. seen is nil unless an invariant has shown the violation.
 func finding(v *report.Violation, seen *invariant.Violation) string {
@@ -22,8 +26,8 @@ func finding(v *report.Violation, seen *invariant.Violation) string {
 		return fmt.Sprintf("“%s” returned “%s”", excerpt.Head(last.Request, maxClause/2), excerpt.Head(last.Answer, maxClause/2))
 	}
 	what := seen.Text
-	if seen.Error != "" {
-		what, _, _ = strings.Cut(what, seen.Error)
+	if before, _, _ := strings.Cut(what, seen.Error); before != "" {
+		what = before
 	}
 	what, _, _ = strings.Cut(what, "\n")
 	what, _, _ = strings.Cut(what, "; ")
@@ -32,13 +36,14 @@ func finding(v *report.Violation, seen *invariant.Violation) string {
 	case what == "":
 		return ""
 	case seen.Final || seen.Replica == 0:
-	case strings.HasPrefix(what, "would "):
+	case predicate.MatchString(what):
 		what = fmt.Sprintf("replica %d %s", seen.Replica, what)
 	default:
 		what = fmt.Sprintf("on replica %d, %s", seen.Replica, what)
 	}
 	switch {
 	case v.Lost != nil && seen.Error != "": // the error is too long, and the write says more
+		what, _, _ = strings.Cut(what, ", although ")
 		return what + ", because its disk had lost " + v.Lost.Writes[0].Text
 	case seen.Trial != "":
 		return "after " + seen.Trial + ", " + what

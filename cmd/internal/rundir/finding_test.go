@@ -1,0 +1,28 @@
+package rundir
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run/invariant"
+)
+
+func TestFindingIsOneClause(t *testing.T) {
+	const failure = "suspect: rebooted\nopen: corrupt"
+	trial := invariant.Violation{Replica: 1, Trial: "a power loss", Error: failure, Text: "after a power loss at this point: would not recover: " + failure}
+	lost := &report.LostWrites{Writes: []report.LostWrite{{Text: "the removal of x"}}}
+	for _, c := range []struct {
+		seen invariant.Violation
+		lost *report.LostWrites
+		want string
+	}{
+		{trial, nil, "after a power loss, replica 1 would not recover"},
+		{trial, lost, "replica 1 would not recover, because its disk had lost the removal of x"},
+		{invariant.Violation{Replica: 2, Text: "recovered op 3 after acknowledging op 4"}, lost, "replica 2 recovered op 3 after acknowledging op 4"},
+		{invariant.Violation{Replica: 2, Error: "its log is cut", Text: "its log is cut; its last fault was a crash"}, nil, "on replica 2, its log is cut"},
+	} {
+		require.Equal(t, c.want, finding(&report.Violation{Lost: c.lost}, &c.seen))
+	}
+}
