@@ -76,13 +76,16 @@ func Scenario(ctx context.Context, name, property string, r *run.Result) (string
 	return "", fmt.Errorf("none of %d translations of the run violates %s in the same way: %s; %s", played, property, t.obstacle(), useReplay)
 }
 
-// shorten removes each step without which the scenario with the given text still fails, and returns the new text.
+// shorten removes steps without which the scenario with the given text still fails, in chunks that halve down to single
+// steps, and returns the new text.
 func (t *converter) shorten(ctx context.Context, name, text string) string {
-	for i := len(t.steps) - 1; i >= 0 && ctx.Err() == nil; i = min(i, len(t.steps)) - 1 {
-		shorter := *t
-		shorter.steps, shorter.listed = slices.Delete(slices.Clone(t.steps), i, i+1), slices.Clone(t.listed)
-		if less, err := shorter.record(ctx, name); err == nil {
-			*t, text = shorter, less
+	for size := len(t.steps) / 2; size > 0; size = min(size/2, len(t.steps)) {
+		for end := len(t.steps); end > 0 && ctx.Err() == nil; end = min(end-size, len(t.steps)) {
+			shorter := *t
+			shorter.steps, shorter.listed = slices.Delete(slices.Clone(t.steps), max(end-size, 0), end), slices.Clone(t.listed)
+			if less, err := shorter.record(ctx, name); err == nil {
+				*t, text = shorter, less
+			}
 		}
 	}
 	return text
