@@ -1,7 +1,9 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,6 +25,32 @@ func TestTutorial(t *testing.T) {
 	for _, step := range doctest.ReadGuide(t, "../../docs/"+tutorialPage) {
 		step.Follow(t, dir)
 	}
+}
+
+func TestDesignChangeGuide(t *testing.T) {
+	suite.Integration(t)
+	clone := t.TempDir()
+	for _, dir := range []string{"cmd", "docs", "impl", "internal", "linearizability", "model", "spec", "traces"} {
+		require.NoError(t, os.CopyFS(filepath.Join(clone, dir), os.DirFS(filepath.Join("../..", dir))))
+	}
+	for _, file := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join("../..", file))
+		require.NoError(t, err)
+		doctest.Step{File: file, Text: string(text)}.Follow(t, clone)
+	}
+	// A failed build also exits with 1, so each failure must give the reason that the guide quotes.
+	reasons := []string{"the models disagree", "is committed as a store of"}
+	for _, step := range doctest.ReadGuide(t, "../../docs/design-change.md") {
+		if step.Exit != exitViolated || !strings.HasPrefix(step.Text, "go run") {
+			step.Follow(t, clone)
+			continue
+		}
+		code, out, errs := step.Run(t, clone)
+		require.Equal(t, exitViolated, code, errs)
+		require.Contains(t, out, reasons[0], errs)
+		reasons = reasons[1:]
+	}
+	require.Empty(t, reasons)
 }
 
 func TestVerifyGuide(t *testing.T) {
