@@ -79,7 +79,8 @@ func TestRoundTrips(t *testing.T) {
 	var list []*traces.Trace
 	var rows []string
 	for _, m := range all {
-		if m.Defect == "" && !needsNoDefect(m.Name) {
+		// Scenarios have no full disks; the sweep's rushes test the rules of SpaceGroup on the replica.
+		if m.Defect == "" && !needsNoDefect(m.Name) || m.Module == "MCSpaceGroup.tla" {
 			continue
 		}
 		s := files[m.Name]
