@@ -121,7 +121,8 @@ func TestReplicasCatchUpFromASnapshot(t *testing.T) {
 		p.boot(behind)
 		calls := 0
 		p.disks[behind-1].Arm(func(vfs.Label, string) crashfs.Action {
-			if calls++; calls == (call+1)/2 {
+			calls++
+			if calls == (call+1)/2 {
 				return crashfs.CrashAfter
 			}
 			return crashfs.Continue
@@ -144,7 +145,8 @@ func TestCrashDuringCompactionLosesNothing(t *testing.T) {
 		p := compactingPlane(t, 1, uint64(call))
 		c, calls, acknowledged := p.caller(), 0, op.Generation(0)
 		p.disks[0].Arm(func(vfs.Label, string) crashfs.Action {
-			if calls++; calls == call {
+			calls++
+			if calls == call {
 				return crashfs.CrashAfter
 			}
 			return crashfs.Continue

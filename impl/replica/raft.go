@@ -42,7 +42,8 @@ func (r *Replica) receiveRaft(m *Message) {
 	switch m.Raft.GetType() {
 	case raftpb.MsgApp:
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetCommit()))
-		if taken = r.takeEntries(m.Raft); taken == nil {
+		taken = r.takeEntries(m.Raft)
+		if taken == nil {
 			return
 		}
 	case raftpb.MsgSnap:

@@ -51,7 +51,8 @@ func (r *Reader) applyWire(ops []operation.Op) error {
 	onlyLimited := &operation.Wire{Limited: true}
 	for i := range ops {
 		o := &ops[i]
-		if last = max(last, o.Call); o.Return != operation.Never {
+		last = max(last, o.Call)
+		if o.Return != operation.Never {
 			last = max(last, o.Return)
 		}
 		w, limited := o.Ask.Wire, len(r.limitsOf(o.Partition)) > 0

@@ -109,7 +109,8 @@ func (r *Reader) applyAllowances(ops []operation.Op) {
 		if _, known := shared[k]; !known {
 			c, names := o.Under(), slices.Concat(all[""], all[k.topic])
 			slices.Sort(names)
-			if shared[k] = o.Conditions; len(names) > 0 {
+			shared[k] = o.Conditions
+			if len(names) > 0 {
 				c.Allow = strings.Join(slices.Compact(names), " ")
 				shared[k] = &c
 			}

@@ -180,7 +180,8 @@ func (f *reader) readRecords(ctx context.Context, leader *kgo.Broker, logs []*lo
 	returned := map[*logRead]int64{}
 	f.mu.Lock()
 	for _, l := range logs {
-		if l.next = max(l.next, l.start); l.topic.deletions == 0 {
+		l.next = max(l.next, l.start)
+		if l.topic.deletions == 0 {
 			l.next = max(l.next, min(l.earlier, l.end))
 		}
 		if !f.final {

@@ -57,7 +57,8 @@ func FindLostWrites(ctx context.Context, s Settings, rec *Record) (*lostwrite.Re
 			return nil
 		}
 		m, err := simulateTo(ctx, &s, nil, nil, func(o *sim.Options) { o.Witness = w })
-		if failure = errors.Join(err, ctx.Err()); failure == nil && m.seen.abandoned {
+		failure = errors.Join(err, ctx.Err())
+		if failure == nil && m.seen.abandoned {
 			failure = errors.New("a replica hangs when the run is repeated")
 		}
 		if failure != nil {

@@ -51,7 +51,8 @@ func (c *Contract) givenByTopic(h *History, parts [][]operation.Op) (out []NotJu
 			}
 		}
 		slices.Sort(topics)
-		if topics = slices.Compact(topics); len(topics) > 0 {
+		topics = slices.Compact(topics)
+		if len(topics) > 0 {
 			out = append(out, NotJudged{option.Name, "allowed" + inTopics(topics) + ": " + option.Says})
 		}
 	}

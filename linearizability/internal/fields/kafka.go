@@ -200,7 +200,8 @@ func (v *Values) Thrown() bool { return v.thrown }
 // An error_reply blames the broker, unless it names one of Kafka's errors. Only the recorder can know that a topic
 // exists, so its error_reply also stands if the broker denies that.
 func (v *Values) RecordedError() (text string, e KafkaError, cause Cause) {
-	if e = v.kafkaError; e == "" && v.ErrorReply == "" {
+	e = v.kafkaError
+	if e == "" && v.ErrorReply == "" {
 		return "", "", Unclear
 	}
 	if name, _, _ := strings.Cut(v.ErrorReply, ":"); e == "" && name != "" {

@@ -67,7 +67,8 @@ func Find(s Search) (r *Report, complete bool) {
 
 // fails repeats the run so that the changes of the given calls survive l. Without runs left, it reports a failure.
 func (s *Search) fails(l *loss, spared []*call, timing int) bool {
-	if s.Runs--; s.Runs < 0 {
+	s.Runs--
+	if s.Runs < 0 {
 		s.exhausted = true
 		return true
 	}

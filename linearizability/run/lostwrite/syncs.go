@@ -20,7 +20,8 @@ func (r *recorder) kindOf(c *call) kind {
 	k, known := r.kinds[c.stack]
 	if !known {
 		s := c.site()
-		if k.buffered = s.Buffered; len(s.Stack) > 0 {
+		k.buffered = s.Buffered
+		if len(s.Stack) > 0 {
 			k.file = s.Stack[0].File
 		}
 		r.kinds[c.stack] = k

@@ -40,7 +40,8 @@ func (w *partition) recoverCopy(n *node, kept crashfs.Image) {
 	cfg.Rand = sim.Split(uint64(n.calls), "trial") // a recovery may draw a new member ID
 	r := sim.Recovery{Failure: "a power loss", Live: n.Replica.View()}
 	recovered, err := replica.Open(cfg)
-	if r.Err = err; err == nil {
+	r.Err = err
+	if err == nil {
 		r.Member, r.Err = recovered, sim.Suspicion(recovered, w.policy != replica.Policy{})
 	}
 	w.watch.Probed(w.now, n.ID, w.shard, &r)
