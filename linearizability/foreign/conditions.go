@@ -36,7 +36,7 @@ type fence struct{ calledBy, at int64 }
 func (t *timeline) annotate(ops []operation.Op) {
 	writes := map[op.Partition][]*operation.Op{}
 	for i := range ops {
-		if o := &ops[i]; (o.F == operation.Append || o.Removes() || o.Repositions() || o.F == operation.DeleteTopic) && o.Outcome != operation.NoEffect {
+		if o := &ops[i]; (o.F == operation.Append || o.Removes() || o.Repositions() || o.F == operation.DeleteTopic || o.F == operation.EndTransaction) && o.Outcome != operation.NoEffect {
 			writes[o.Partition] = append(writes[o.Partition], o)
 		}
 	}
@@ -99,7 +99,7 @@ func (t *timeline) conditions(o *operation.Op, periods []settledPeriod) operatio
 	if n := sort.Search(len(t.fences), func(n int) bool { return t.fences[n].calledBy >= o.Call }); n < len(t.fences) && o.Outcome == operation.Unknown {
 		c.Fence = t.fences[n].at
 	}
-	if n := settledBefore(min(o.Return, c.Fence)); n < len(periods) && o.Removes() {
+	if n := settledBefore(min(o.Return, c.Fence)); n < len(periods) && (o.Removes() || o.F == operation.EndTransaction) {
 		c.NextSettled = periods[n].from
 	}
 	return c

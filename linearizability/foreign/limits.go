@@ -2,6 +2,8 @@ package foreign
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"sort"
@@ -22,19 +24,28 @@ const unlimited = -1
 
 // limitsEvent holds the limits of a topic until its next such event.
 type limitsEvent struct {
-	from             stamp
-	ageMillis, bytes int64
-	line, column     int
+	from stamp
+	topicLimits
+	line, column int
 }
 
+type topicLimits struct {
+	ageMillis, bytes int64
+	// tombstoneMillis is the retention of tombstones in a compacted topic. Other topics have unlimited.
+	tombstoneMillis int64
+}
+
+var noLimits = topicLimits{unlimited, unlimited, unlimited}
+
 func (r *Reader) limitsEvent(event *form.Value, topic string) (err error) {
-	e := limitsEvent{ageMillis: unlimited, bytes: unlimited, line: r.line(event.Line), column: event.Column}
+	e := limitsEvent{topicLimits: noLimits, line: r.line(event.Line), column: event.Column}
 	if e.from, err = r.clock.parse(fields.Where(event, "time")); err != nil {
 		return fields.About("time", err)
 	}
 	err = members{
-		"age_ms": func(x *form.Value) error { return fields.NotNegative(x, &e.ageMillis) },
-		"bytes":  func(x *form.Value) error { return fields.NotNegative(x, &e.bytes) },
+		"age_ms":       func(x *form.Value) error { return fields.NotNegative(x, &e.ageMillis) },
+		"bytes":        func(x *form.Value) error { return fields.NotNegative(x, &e.bytes) },
+		"tombstone_ms": func(x *form.Value) error { return fields.NotNegative(x, &e.tombstoneMillis) },
 	}.read(event, history.LimitsEvent)
 	r.topicEvents.limits[topic] = append(r.topicEvents.limits[topic], e)
 	return err
@@ -42,52 +53,102 @@ func (r *Reader) limitsEvent(event *form.Value, topic string) (err error) {
 
 // limitsPeriod is a limitsEvent that is in force from one instant through another.
 type limitsPeriod struct {
-	ageMillis, bytes, from, through int64
+	topicLimits
+	from, through int64
 }
 
 // applyWire converts the times in Ask.Wire to instants, and fills in the fields that follow from the limits.
 func (r *Reader) applyWire(ops []operation.Op) error {
-	appends, last := map[op.Partition][]*operation.Op{}, int64(0)
-	onlyLimited := &operation.Wire{Limited: true}
+	limited, last := map[op.Partition][]*operation.Op{}, int64(0)
 	for i := range ops {
 		o := &ops[i]
 		last = max(last, o.Call)
 		if o.Return != operation.Never {
 			last = max(last, o.Return)
 		}
-		w, limited := o.Ask.Wire, len(r.limitsOf(o.Partition)) > 0
-		if w == nil && limited && o.F == operation.Append {
-			w = new(operation.Wire)
-			o.Ask.Wire = w
-		} else if w == nil {
-			if limited {
-				o.Ask.Wire = onlyLimited
-			}
+		if len(r.limitsOf(o.Partition)) > 0 {
+			limited[o.Partition] = append(limited[o.Partition], o)
+		}
+		if o.Ask.Wire == nil {
 			continue
 		}
-		if n := len(w.AgesMillis); n > 1 && n != len(o.Ask.Payloads) {
-			return r.errorAt(o.Line, o.Column, "on_wire: age_ms has %d ages for %d payloads", n, len(o.Ask.Payloads))
+		if err := checkWire(o); err != nil {
+			return r.errorAt(o.Line, o.Column, "on_wire: %w", err)
 		}
-		for _, t := range []*int64{&w.Held, &w.Acknowledged} {
+		for _, t := range []*int64{&o.Ask.Wire.Held, &o.Ask.Wire.Acknowledged} {
 			if *t != 0 {
 				*t = max(r.source.instantAt(stamp{whole: *t}), 1)
 			}
-		}
-		w.Limited = limited
-		if w.Limited && o.F == operation.Append && o.Outcome != operation.NoEffect {
-			appends[o.Partition] = append(appends[o.Partition], o)
 		}
 	}
 	tick, err := r.tickOfLimits()
 	if err != nil {
 		return err
 	}
-	for p, log := range appends {
-		periods := r.periods(r.limitsOf(p), last)
-		r.expireByAge(log, periods, tick)
-		expireBySize(log, periods)
+	for p, log := range limited {
+		r.applyLimits(log, r.periods(r.limitsOf(p), last), tick)
 	}
 	return nil
+}
+
+// checkWire returns an error unless each list in on_wire fits the payloads.
+func checkWire(o *operation.Op) error {
+	switch w, n := o.Ask.Wire, len(o.Ask.Payloads); {
+	case len(w.AgesMillis) > 1 && len(w.AgesMillis) != n:
+		return fmt.Errorf("age_ms has %d ages for %d payloads", len(w.AgesMillis), n)
+	case w.Keys != nil && len(w.Keys) != n:
+		return fmt.Errorf("keys has %d keys for %d payloads", len(w.Keys), n)
+	case slices.ContainsFunc(w.Tombstones, func(k uint32) bool { return int(k) >= n || o.SubjectOf(int(k)) == "" }):
+		return errors.New("tombstones: expected the indexes, from 0, of payloads that have a key")
+	}
+	return nil
+}
+
+// applyLimits fills in the derived fields of the operations of one partition.
+func (r *Reader) applyLimits(log []*operation.Op, periods []limitsPeriod, tick time.Duration) {
+	var appends []*operation.Op
+	onlyLimited := &operation.Wire{Limited: slices.ContainsFunc(periods, func(p limitsPeriod) bool { return p.ageMillis != unlimited || p.bytes != unlimited })}
+	for _, o := range log {
+		compaction := r.compactionAfter(o.Call, periods, tick)
+		if o.Ask.Wire == nil && o.F != operation.Append && compaction == nil {
+			o.Ask.Wire = onlyLimited
+			continue
+		}
+		o.Ask.Wire = cmp.Or(o.Ask.Wire, new(operation.Wire))
+		o.Ask.Wire.Limited, o.Ask.Wire.Compaction = onlyLimited.Limited, compaction
+		if o.F == operation.Append && o.Outcome != operation.NoEffect {
+			appends = append(appends, o)
+		}
+	}
+	r.expireByAge(appends, periods, tick)
+	expireBySize(appends, periods)
+}
+
+// compactionAfter returns Wire.Compaction for a request with the given call.
+func (r *Reader) compactionAfter(call int64, periods []limitsPeriod, tick time.Duration) (c *operation.Compaction) {
+	for _, p := range periods {
+		if p.tombstoneMillis == unlimited || p.through < call {
+			continue
+		}
+		c = cmp.Or(c, &operation.Compaction{From: operation.Never, TombstonesExpire: operation.Never})
+		c.From = min(c.From, max(call, p.from))
+		if due := max(r.millisAfter(call, p.tombstoneMillis, tick), call, p.from); due <= p.through {
+			c.TombstonesExpire = min(c.TombstonesExpire, due)
+		}
+	}
+	return c
+}
+
+// longestMillis is the longest time that a time.Duration holds.
+const longestMillis = int64(math.MaxInt64 / time.Millisecond)
+
+// millisAfter returns the first instant that is at least some milliseconds after another.
+func (r *Reader) millisAfter(instant, millis int64, tick time.Duration) int64 {
+	if millis <= 0 {
+		return instant
+	}
+	later := r.source.stampOf(instant).plus(inTicks(time.Duration(min(millis, longestMillis))*time.Millisecond, tick))
+	return min(r.source.instantBefore(later), operation.Never-1) + 1
 }
 
 // limitsOf returns the events of a partition's topic, or nil if none sets a limit.
@@ -99,7 +160,7 @@ func (r *Reader) limitsOf(p op.Partition) []limitsEvent {
 	if events == nil {
 		events = r.topicEvents.limits[""]
 	}
-	if !slices.ContainsFunc(events, func(e limitsEvent) bool { return e.ageMillis != unlimited || e.bytes != unlimited }) {
+	if !slices.ContainsFunc(events, func(e limitsEvent) bool { return e.topicLimits != noLimits }) {
 		return nil
 	}
 	return events
@@ -116,7 +177,7 @@ func (r *Reader) tickOfLimits() (time.Duration, error) {
 	first := limitsEvent{line: math.MaxInt}
 	for _, events := range r.topicEvents.limits {
 		for _, e := range events {
-			if e.ageMillis != unlimited && e.line < first.line {
+			if (e.ageMillis != unlimited || e.tombstoneMillis > 0) && e.line < first.line {
 				first = e
 			}
 		}
@@ -124,7 +185,7 @@ func (r *Reader) tickOfLimits() (time.Duration, error) {
 	if first.line == math.MaxInt {
 		return 0, nil
 	}
-	return 0, r.errorAt(first.line, first.column, "age_ms: needs a contract event with the field time_unit")
+	return 0, r.errorAt(first.line, first.column, "age_ms, tombstone_ms: a time needs a contract event with the field time_unit")
 }
 
 // periods returns those of a topic's events. The last one ends with the history, and an event replaces earlier ones of its time.
@@ -136,14 +197,13 @@ func (r *Reader) periods(events []limitsEvent, last int64) []limitsPeriod {
 			continue
 		}
 		from := r.source.instantBefore(e.from) + 1
-		periods = append(periods, limitsPeriod{e.ageMillis, e.bytes, from, last})
+		periods = append(periods, limitsPeriod{e.topicLimits, from, last})
 		last = min(last, from) // a reply at that instant may show what the earlier limits removed before it
 	}
 	return periods
 }
 
 func (r *Reader) expireByAge(appends []*operation.Op, periods []limitsPeriod, tick time.Duration) {
-	const longest = int64(math.MaxInt64 / time.Millisecond)
 	for _, o := range appends {
 		ages := o.Ask.Wire.AgesMillis
 		if ages == nil {
@@ -151,9 +211,8 @@ func (r *Reader) expireByAge(appends []*operation.Op, periods []limitsPeriod, ti
 		}
 		for _, p := range periods {
 			for k := 0; k < len(ages) && p.ageMillis != unlimited; k++ {
-				left := min(p.ageMillis, longest) - min(max(ages[k], -longest), longest)
-				old := r.source.stampOf(o.Call).plus(inTicks(time.Duration(min(max(left, 0), longest))*time.Millisecond, tick))
-				p.expire(o, k, min(r.source.instantBefore(old), operation.Never-1)+1)
+				left := min(p.ageMillis, longestMillis) - min(max(ages[k], -longestMillis), longestMillis)
+				p.expire(o, k, r.millisAfter(o.Call, left, tick))
 			}
 		}
 	}

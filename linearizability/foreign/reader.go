@@ -178,6 +178,7 @@ func (r *Reader) Finish() (*Recording, error) {
 		return nil, err
 	}
 	r.applyAllowances(out.Ops)
+	operation.LinkTransactions(out.Ops)
 	r.upgradeOldRecording(out.Ops)
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
 	out.Availability, out.Readings, out.Restrictions = r.availability(), r.notes.readings(), r.restrictions

@@ -2,9 +2,7 @@ package foreign
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -83,7 +81,7 @@ func Write(w io.Writer, ops []operation.Op) error { return write(w, ops, nil) }
 func (s *Source) Write(w io.Writer, ops []operation.Op) error { return write(w, ops, s) }
 
 func write(w io.Writer, ops []operation.Op, times *Source) error {
-	free := 0
+	ops, free := withEnds(ops), 0
 	for i := range ops {
 		free = max(free, ops[i].Process+1)
 	}
@@ -103,7 +101,7 @@ func write(w io.Writer, ops []operation.Op, times *Source) error {
 				o.Process, free = free, free+1
 			}
 			process[x.op], busy[o.Process], called[x.op] = o.Process, true, time.Number
-			line = withConnection(jsonl.AppendInvocation(line, &o, time), o.Wire())
+			line = jsonl.AppendInvocation(line, &o, time)
 		case returnRank:
 			o.Process = process[x.op]
 			busy[o.Process] = false
@@ -122,14 +120,31 @@ func write(w io.Writer, ops []operation.Op, times *Source) error {
 	return b.Flush()
 }
 
-// withConnection adds to the line of an invocation what orders its request. The rest of on_wire only excuses or accounts.
-func withConnection(line []byte, w operation.Wire) []byte {
-	const value = `"value":{` // no text of the user precedes it, and a request of Kafka has arguments
-	before, after, found := bytes.Cut(line, []byte(value))
-	if w.Connection == 0 || !found {
-		return line
+// withEnds adds the ends of the transactions that ops lack. They may be in another partition, or have been minimized away.
+func withEnds(ops []operation.Op) []operation.Op {
+	type end struct {
+		transaction string
+		call        int64
 	}
-	return fmt.Appendf(nil, `%s%s"on_wire":{"connection":%d,"unreplicated":%t},%s`, before, value, w.Connection, w.Unreplicated, after)
+	has := map[end]bool{}
+	for i := range ops {
+		if o := &ops[i]; o.F == operation.EndTransaction {
+			has[end{o.Ask.Transaction, o.Call}] = true
+		}
+	}
+	all := slices.Clip(ops)
+	for i := range ops {
+		if ops[i].Transaction == nil {
+			continue
+		}
+		for _, o := range ops[i].Transaction.Ends {
+			if id := (end{o.Ask.Transaction, o.Call}); !has[id] {
+				o.Partition = ops[i].Partition
+				has[id], all = true, append(all, o)
+			}
+		}
+	}
+	return all
 }
 
 // allowEvent returns the line that declares the allowances of the operations' topics, or nil. It names no topic, as they do not.

@@ -18,7 +18,9 @@ type Limits struct {
 	AppendOverhead  uint32 `json:"append_overhead,omitempty"`
 	// PerSubject is the number of messages that each subject keeps. Compaction keeps 1.
 	PerSubject uint32 `json:"per_subject,omitempty"`
-	// Age and AckWait are numbers in the history's time unit, or durations for ISO-8601 times.
+	// TombstoneAge is the time for which compaction must keep a tombstone after it has removed the older messages of its subject.
+	TombstoneAge string `json:"tombstone_age,omitempty"`
+	// Age, AckWait and TombstoneAge are numbers in the history's time unit, or durations for ISO-8601 times.
 	Age     string `json:"age,omitempty"`
 	AckWait string `json:"ack_wait,omitempty"`
 	// Unacked is the number of unacknowledged messages at which a consumer gets no new one.
@@ -40,6 +42,7 @@ func (l *Limits) fields() []limitField {
 		{name: "message_overhead", count: &l.MessageOverhead},
 		{name: "append_overhead", count: &l.AppendOverhead},
 		{name: "per_subject", count: &l.PerSubject},
+		{name: "tombstone_age", time: &l.TombstoneAge},
 		{name: "age", time: &l.Age},
 		{name: "ack_wait", time: &l.AckWait},
 		{name: "unacked", count: &l.Unacked},

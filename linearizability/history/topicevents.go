@@ -20,7 +20,8 @@ const DefaultDeletionDelay = "30s"
 //
 //	topic-allow      allow: allowances that hold for the topic throughout the history
 //	topic-limits     age_ms and bytes: the limits until the topic's next such event, with Kafka's meaning of
-//	                 retention.ms and retention.bytes; one that is absent is lifted
+//	                 retention.ms and retention.bytes; one that is absent is lifted. With tombstone_ms, which is
+//	                 delete.retention.ms, the topic is compacted.
 //	not-checked      what and why: something that the history lacks; with undecided, it prevents a pass
 //	recording-error  why: a failure of the recorder. It prevents a pass, and a failure of a topic that it names.
 //
@@ -33,6 +34,9 @@ const DefaultDeletionDelay = "30s"
 //	              explains an unread write only if that was acknowledged later.
 //	bytes         what an append adds to the size of the log
 //	age_ms        how old the messages of an append are at its call: a number, or one for each
+//	keys          the key of each message of an append, or ""
+//	tombstones    the indexes, from 0, of its messages that have a key and no value
+//	replica       a number from 1 for the replica that has served a poll
 const (
 	AllowEvent    = "topic-allow"
 	LimitsEvent   = "topic-limits"

@@ -77,6 +77,10 @@ const (
 	MissedMessage     Class = "stored message missed"
 	LateDelivery      Class = "message delivered late"
 	StaleStart        Class = "stale start"
+	DeletedKey        Class = "deleted key returned"
+	UncommittedRead   Class = "uncommitted message read"
+	HiddenCommit      Class = "committed message hidden"
+	ReaderStuck       Class = "reader stuck"
 	// These are no violations of linearizability. Package contract finds the first, and a probe the others.
 	KeepsFailing     Class = "valid request keeps failing"
 	NodeFailed       Class = "node failed"

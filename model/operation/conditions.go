@@ -16,8 +16,8 @@ type Conditions struct {
 	// Fence is the first fence of an operation of unknown outcome. The request took effect
 	// before it, or never.
 	Fence int64
-	// NextSettled is the first settled event after the reply or the fence of a purge or a
-	// deletion. A broker that applies such a request late has applied it by then.
+	// NextSettled is the first settled event after the reply or the fence of a purge, a deletion or
+	// the end of a transaction. A broker that applies such a request late has applied it by then.
 	NextSettled int64
 	// Fault is the first fault after the latest settled event before a nak, a consumer's
 	// poll or an append with a DedupID. It may precede that request.

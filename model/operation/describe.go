@@ -38,6 +38,11 @@ func (o *Op) DescribeRequest() string {
 	add(a.Reset != op.Earliest, "reset %s", a.Reset)
 	add(a.Rollup != NoRollup, "rollup %s", a.Rollup)
 	add(a.DedupID != "", "id %s", Printable(a.DedupID))
+	add(a.Tombstone, "tombstone")
+	add(o.F == EndTransaction && orZero(a.Committed), "commit")
+	add(o.F == EndTransaction && !orZero(a.Committed), "abort")
+	add(a.Transaction != "", "in transaction %s", Printable(a.Transaction))
+	add(a.ReadCommitted, "read_committed")
 	add(a.AutoCommit, "auto-commit")
 	add(a.Intent != 0, "of intent %d", a.Intent)
 	add(a.Incarnation != 0, "in i%d", a.Incarnation)
@@ -75,6 +80,8 @@ func (o *Op) DescribeAnswer() string {
 		})
 	case o.F == Poll && a.Position != nil && a.Position.Incarnation != 0:
 		return "nothing at " + a.Position.String()
+	case o.F == Poll && a.Records != nil && a.ResumeAt != nil:
+		return fmt.Sprintf("nothing before %d", *a.ResumeAt)
 	case o.F == Poll && a.Records != nil:
 		return "nothing"
 	case o.F == Count && a.Count != nil && a.Position != nil:

@@ -52,6 +52,13 @@ const (
 	FieldGradual
 	FieldNoReply
 	FieldOnWire
+	FieldTombstone
+	FieldTransaction
+	FieldCommitted
+	FieldIsolation
+
+	// A further field of a reply.
+	FieldResumeAt
 )
 
 // RequestFields is the set of the request fields that precede those of a reply.
@@ -59,7 +66,8 @@ const RequestFields = FieldCode - 1
 
 // OfRequest reports whether s contains a field of a request.
 func (s Fields) OfRequest() bool {
-	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply | FieldOnWire)
+	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply | FieldOnWire |
+		FieldTombstone | FieldTransaction | FieldCommitted | FieldIsolation)
 }
 
 // FieldNames holds the name of each field, in the order of the constants. These are the columns of
@@ -69,6 +77,7 @@ var FieldNames = []string{
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
 	"code", "position", "records", "count", "found", "timestamp", "start", "end", "accepted", "again", "agreed", "note",
 	"error_reply", "rollup", "dedup_id", "gradual", "no_reply", "on_wire",
+	"tombstone", "transactional_id", "committed", "isolation_level", "resume_at",
 }
 
 // Has reports whether s contains at least one of the given fields.
@@ -115,5 +124,9 @@ func (a *Ask) Arguments() (s Fields) {
 	add(FieldRollup, a.Rollup != NoRollup)
 	add(FieldDedupID, a.DedupID != "")
 	add(FieldMayLose, a.MayLose != 0)
+	add(FieldTombstone, a.Tombstone)
+	add(FieldTransaction, a.Transaction != "")
+	add(FieldCommitted, a.Committed != nil)
+	add(FieldIsolation, a.ReadCommitted)
 	return s
 }

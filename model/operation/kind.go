@@ -191,6 +191,8 @@ func (o *Op) Validate() error {
 		return fmt.Errorf("%s: allowed only on %s", FieldMayLose|FieldAgreed, NewIncarnation)
 	case o.F == Append && given.Has(FieldDedupID) && len(o.Ask.Payloads) > 1:
 		return fmt.Errorf("%s: allowed only on an append of one message", FieldDedupID)
+	case o.Ask.Tombstone && o.Ask.Subject == "":
+		return fmt.Errorf("%s: needs the key that it deletes, as %s", FieldTombstone, FieldSubject)
 	case o.Ask.NoReply && (o.HasAnswer() || !k.Writes):
 		return fmt.Errorf("%s: allowed only on a write that has no reply", FieldNoReply)
 	case missing != 0:

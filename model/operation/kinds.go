@@ -34,6 +34,8 @@ const (
 	// yet to get, and for the position of the newest one that it has got or passed. A queue counts its ready
 	// messages, and a Pulsar subscription those that it has not acknowledged.
 	Count = "count"
+	// EndTransaction commits or aborts the appends with its Ask.Transaction, in every partition.
+	EndTransaction = "end-transaction"
 	// Register opens a client session, and NewIncarnation starts a new incarnation of a partition.
 	Register       = "register"
 	NewIncarnation = "new-incarnation"
@@ -79,6 +81,8 @@ const (
 	FeatureDedupID        Feature = "dedup-id"
 	FeatureCount          Feature = Count
 	FeatureCountPending   Feature = "count-pending"
+	FeatureTombstones     Feature = "tombstones"
+	FeatureTransactions   Feature = "transactions"
 	FeatureNegativeCutoff Feature = "negative-cutoff" // the adapter passes on a cutoff below -1; no row needs it
 )
 
@@ -86,6 +90,8 @@ const (
 	logs      = Restart | Continue | Kafka | Iggy
 	streams   = NATS | Pulsar | Redis
 	contracts = logs | streams | RabbitMQ
+	// rising are the logs whose offsets never restart.
+	rising = Continue | Kafka
 )
 
 // bySubject is the option of the requests that publish to a subject or filter by one.
@@ -93,6 +99,9 @@ var bySubject = Option{Field: FieldSubject, Need: Need{Feature: FeatureSubjects,
 
 // byNewConsumer is the option of the polls that say where they begin.
 var byNewConsumer = Option{Field: FieldKey, Need: declared(FeatureNewConsumers)}
+
+// byIsolation is the option of the reads that can leave out uncommitted messages.
+var byIsolation = Option{Field: FieldIsolation, Contracts: rising, Ignorable: true, Need: Need{Feature: FeatureTransactions}}
 
 // Kinds is the table of requests. The order of its rows is the order in which a varied probe draws
 // the features to omit, so a new row goes last.
@@ -110,22 +119,24 @@ var Kinds = []Kind{
 			bySubject, {Field: FieldAtTime, Need: Need{Feature: FeatureProducerTime}},
 			{Field: FieldRollup, Contracts: NATS, Need: declared(FeatureRollup)},
 			{Field: FieldDedupID, Contracts: NATS | Kafka, Need: declared(FeatureDedupID)},
+			{Field: FieldTombstone, Contracts: rising, Need: Need{Feature: FeatureTombstones}},
+			{Field: FieldTransaction, Contracts: rising, Need: Need{Feature: FeatureTransactions}},
 		},
 	}, {
 		F: Poll, Strategy: op.AtOffset, Required: FieldAt, Optional: FieldStrategy | FieldMax, Contracts: contracts,
-		Need: declared(FeaturePollOffset), Options: []Option{bySubject, byNewConsumer},
+		Need: declared(FeaturePollOffset), Options: []Option{bySubject, byNewConsumer, byIsolation},
 	}, {
 		F: Poll, Strategy: op.First, Optional: FieldStrategy | FieldMax, Contracts: contracts,
-		Need: declared(FeaturePollFirst), Options: []Option{bySubject, byNewConsumer},
+		Need: declared(FeaturePollFirst), Options: []Option{bySubject, byNewConsumer, byIsolation},
 	}, {
 		F: Poll, Strategy: op.Last, Optional: FieldStrategy | FieldMax, Contracts: contracts,
-		Need: declared(FeaturePollLast), Options: []Option{bySubject, byNewConsumer},
+		Need: declared(FeaturePollLast), Options: []Option{bySubject, byNewConsumer, byIsolation},
 	}, {
 		F: Poll, Strategy: op.AtTimestamp, Optional: FieldStrategy | FieldMax | FieldAtTime, Contracts: contracts,
-		Need: declared(FeaturePollTimestamp), Options: []Option{bySubject, byNewConsumer},
+		Need: declared(FeaturePollTimestamp), Options: []Option{bySubject, byNewConsumer, byIsolation},
 	}, {
 		F: Poll, Strategy: op.Next, Required: FieldKey, Optional: FieldStrategy | FieldMax, Writes: true, Contracts: contracts,
-		Need: declared(FeaturePollNext), Options: []Option{bySubject, {Field: FieldAutoCommit, Need: declared(FeatureAutoCommit)}},
+		Need: declared(FeaturePollNext), Options: []Option{bySubject, {Field: FieldAutoCommit, Need: declared(FeatureAutoCommit)}, byIsolation},
 	}, {
 		F: Settle, Required: FieldKey | FieldPayloads, Writes: true, Contracts: streams | RabbitMQ,
 		Need: declared(FeatureAcks),
@@ -143,10 +154,10 @@ var Kinds = []Kind{
 		Need: declared(FeatureDeleteBookmark),
 	}, {
 		F: ListOffsets, Optional: FieldWhich, Contracts: logs | NATS | Pulsar,
-		Need: declared(FeatureListOffsets),
+		Need: declared(FeatureListOffsets), Options: []Option{byIsolation},
 	}, {
 		F: ListOffsets, ByTime: true, Optional: FieldWhich | FieldAtTime, Contracts: logs | NATS | Pulsar,
-		Need: declared(FeatureTimestamps),
+		Need: declared(FeatureTimestamps), Options: []Option{byIsolation},
 	}, {
 		F: DeleteRecords, Required: FieldAt, Writes: true, Contracts: logs,
 		Need: declared(FeatureDeleteRecords),
@@ -194,5 +205,8 @@ var Kinds = []Kind{
 	}, {
 		F: DeleteTopic, Writes: true, NamesFault: true, Contracts: contracts &^ Pulsar,
 		Need: Need{Feature: FeatureDeleteTopic},
+	}, {
+		F: EndTransaction, Required: FieldTransaction | FieldCommitted, Writes: true, NamesFault: true, Contracts: rising,
+		Need: Need{Feature: FeatureTransactions},
 	},
 }

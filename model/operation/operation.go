@@ -8,6 +8,7 @@
 //	position.go     the forms in which brokers identify a message
 //	gauge.go        the further numbers of a count
 //	rollup.go       an append that also purges
+//	transaction.go  links the appends of a transaction to its end
 //	conditions.go   the faults around an operation
 //	wire.go         what a recorder between client and broker knows of it
 //	partitions.go   groups a history by partition
@@ -76,6 +77,8 @@ type Op struct {
 	Partition op.Partition
 	// Conditions is nil unless an event of the test concerns the operation.
 	Conditions *Conditions
+	// Transaction is that of an append with Ask.Transaction, once LinkTransactions has run.
+	Transaction *Transaction
 }
 
 // Ask is the request of an operation. Fields that the history omits are nil or empty.
@@ -114,6 +117,13 @@ type Ask struct {
 	// DedupID, if not empty, is the identity by which the broker recognizes the retries of an append, whatever
 	// their payloads. Such an append has one message.
 	DedupID string
+	// Tombstone marks an append whose messages delete their subject. Their payloads only name them.
+	Tombstone bool
+	// Transaction, if not empty, names the transaction of an append or an end-transaction. After an end, it may name the next one.
+	Transaction string
+	Committed   *bool // for end-transaction; false asks for an abort
+	// ReadCommitted marks a poll or a list-offsets that ignores aborted messages, and stops at the oldest open transaction.
+	ReadCommitted bool
 	// Wire is nil unless a recorder has seen the request on its way to the broker.
 	Wire *Wire
 }
@@ -129,6 +139,8 @@ type Answer struct {
 	Start, End *int64
 	Session    op.Session // for register: the new session
 	Agreed     *Position  // for new-incarnation: the last committed end of the previous incarnation
+	// ResumeAt is the offset at which the reader of a poll continues. The poll has passed every lower one, even without a message.
+	ResumeAt *int64
 	// Gauges holds the further numbers of the reply to a count.
 	Gauges map[Gauge]int64
 }

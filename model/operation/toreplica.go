@@ -15,6 +15,7 @@ func (o *Op) IsNative() bool {
 	_, numberedKey := op.ParseKey(q.Key)
 	switch {
 	case o.replicaKind() == 0, q.Subject != "", q.Keep != nil, q.NextOffset, o.Before != nil, o.FromStart, o.Follows, o.Conditions != nil:
+	case q.Transaction != "", q.ReadCommitted, a.ResumeAt != nil:
 	case !numberedKey && (q.Key != "" || required.Has(FieldKey) || q.AutoCommit):
 	case required.Has(FieldAt) != (q.At != nil), unnumbered(q.At), unnumbered(a.Position), q.Expected != nil && !q.Expected.Tagged():
 	case o.F == Poll && q.Max == nil, slices.ContainsFunc(a.Records, func(r Record) bool { return r.At != nil }):

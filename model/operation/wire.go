@@ -1,5 +1,7 @@
 package operation
 
+import "slices"
+
 // Wire is what a recorder between a client and its broker knows of a request, besides its arguments.
 type Wire struct {
 	// Connection identifies the connection, on which no request overtakes a write. It is 0 if that is not promised.
@@ -14,6 +16,11 @@ type Wire struct {
 	Bytes int64
 	// AgesMillis holds how old each message of an append was at its call. A single age stands for all.
 	AgesMillis []int64
+	// Keys holds the subject of each message of an append, or "", and Tombstones the indexes of its tombstones in order.
+	Keys       []string
+	Tombstones []uint32
+	// Replica identifies the replica that has served a poll, or is 0. A replica that has lost its log needs a new number.
+	Replica uint32
 
 	// The reader of a history derives the remaining fields from the limits of the topic.
 
@@ -22,6 +29,16 @@ type Wire struct {
 	// Expires holds, like AgesMillis, the first time at which a limit may remove each message, or Never. It is nil if
 	// no limit may remove any before the history ends.
 	Expires []int64
+	// Compaction is nil unless the topic is compacted at some time from the call on.
+	Compaction *Compaction
+}
+
+// Compaction says when a topic's cleaner may act, relative to the call of a request.
+type Compaction struct {
+	// From is the first time at which the topic is compacted.
+	From int64
+	// TombstonesExpire is the first time at which the retention of tombstones has passed, or Never.
+	TombstonesExpire int64
 }
 
 // Wire returns what is known of the request on the wire, which may be nothing.
@@ -33,4 +50,21 @@ func (o *Op) Expires(k int) int64 {
 		return w.Expires[min(k, len(w.Expires)-1)]
 	}
 	return Never
+}
+
+// SubjectOf returns the subject of message k of an append.
+func (o *Op) SubjectOf(k int) string {
+	if w := o.Ask.Wire; w != nil && w.Keys != nil {
+		return w.Keys[k]
+	}
+	return o.Ask.Subject
+}
+
+// IsTombstone reports whether message k of an append is a tombstone.
+func (o *Op) IsTombstone(k int) bool {
+	if w := o.Ask.Wire; w != nil && w.Tombstones != nil {
+		_, found := slices.BinarySearch(w.Tombstones, uint32(k))
+		return found
+	}
+	return o.Ask.Tombstone
 }

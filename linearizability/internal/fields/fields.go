@@ -70,7 +70,11 @@ type Decoder struct {
 
 // Decode parses x as the value of the given field, and stores the result in v.
 func (d *Decoder) Decode(field operation.Fields, x *form.Value, v *Values) error {
-	if v.Written |= field; field.OfRequest() {
+	v.Written |= field
+	if ofSomeRequests.Has(field) && !usedBy(&v.Op).Has(field) {
+		return nil
+	}
+	if field.OfRequest() {
 		return d.requestField(field, x, &v.Op)
 	}
 	return d.replyField(field, x, v)
@@ -113,6 +117,14 @@ func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operati
 		return Truth(x, &a.Gradual)
 	case operation.FieldNoReply:
 		return Truth(x, &a.NoReply)
+	case operation.FieldTombstone:
+		return Truth(x, &a.Tombstone)
+	case operation.FieldTransaction:
+		return shared(d, x, &a.Transaction)
+	case operation.FieldCommitted:
+		return Truth(x, d.truths.Fill(&a.Committed))
+	case operation.FieldIsolation:
+		return isolation(x, &a.ReadCommitted)
 	case operation.FieldOnWire:
 		return d.wire(x, d.wires.Fill(&a.Wire))
 	case operation.FieldRollup:
@@ -164,6 +176,8 @@ func (d *Decoder) replyField(field operation.Fields, x *form.Value, v *Values) e
 		return Signed(x, d.offsets.Fill(&a.Start))
 	case operation.FieldEnd:
 		return Signed(x, d.offsets.Fill(&a.End))
+	case operation.FieldResumeAt:
+		return NotNegative(x, d.offsets.Fill(&a.ResumeAt))
 	case operation.FieldAccepted:
 		return Truth(x, &v.Accepted)
 	case operation.FieldAgain:

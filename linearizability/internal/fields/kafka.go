@@ -24,6 +24,7 @@ var kafkaRequests = map[string]string{
 	"offsetdelete":  operation.DeleteBookmark,
 	"deletetopics":  operation.DeleteTopic,
 	"createtopics":  operation.CreateTopic,
+	"endtxn":        operation.EndTransaction,
 }
 
 // The timestamps with which ListOffsets asks for the bounds of a log.
@@ -214,4 +215,16 @@ func (v *Values) RecordedError() (text string, e KafkaError, cause Cause) {
 		return v.ErrorReply, e, Broker
 	}
 	return cmp.Or(v.ErrorReply, string(e)), e, e.Cause(v.Op.F)
+}
+
+// isolation reads an isolation level, by its name or by its number in Kafka's protocol.
+func isolation(x *form.Value, readCommitted *bool) error {
+	switch squeeze(Integral(x.Text)) {
+	case "readcommitted", "1":
+		*readCommitted = true
+	case "readuncommitted", "0":
+	default:
+		return x.Errorf("expected read_committed or read_uncommitted, got %s", x)
+	}
+	return nil
 }

@@ -23,7 +23,8 @@ var nameSeparators = strings.NewReplacer("-", "_", " ", "_", "?", "")
 
 // ordinaryWords are field names that users often add to a history. They resemble known fields, but
 // are not reported as misspellings.
-var ordinaryWords = []string{"node", "mode", "core", "round", "env", "account", "processor", "no_retry", "no_replay"}
+var ordinaryWords = []string{"node", "mode", "core", "round", "env", "account", "processor", "no_retry", "no_replay",
+	"commit_id", "committer", "transaction_id", "resumed_at", "uncommitted"}
 
 // IgnoreField records an unknown field as ignored. It returns an error instead if the name looks
 // like a misspelling of an absent known field, since ignoring that could change the verdict.

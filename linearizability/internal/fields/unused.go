@@ -9,15 +9,20 @@ const (
 	// arguments are the fields that a request uses only if its row of operation.Kinds lists them.
 	arguments = operation.FieldPayloads | operation.FieldKey | operation.FieldAt | operation.FieldAtTime | operation.FieldStrategy |
 		operation.FieldReset | operation.FieldMax | operation.FieldAutoCommit | operation.FieldWhich | operation.FieldSubject |
-		operation.FieldKeep | operation.FieldRollup | operation.FieldDedupID
+		operation.FieldKeep | operation.FieldRollup | operation.FieldDedupID | ofSomeRequests&^operation.FieldResumeAt
 	// results are the fields that a successful reply uses only if resultsOf lists them.
-	results = operation.FieldPosition | operation.FieldRecords | operation.FieldCount | operation.FieldFound | operation.FieldTimestamp | bounds
-	bounds  = operation.FieldStart | operation.FieldEnd
+	results = operation.FieldPosition | operation.FieldRecords | operation.FieldCount | operation.FieldFound | operation.FieldTimestamp | bounds |
+		operation.FieldResumeAt
+	bounds = operation.FieldStart | operation.FieldEnd
+	// ofSomeRequests are not even decoded for a request that has no use for them. A column such as committed may mean
+	// something else there.
+	ofSomeRequests = operation.FieldTombstone | operation.FieldTransaction | operation.FieldCommitted | operation.FieldIsolation |
+		operation.FieldResumeAt
 )
 
 var resultsOf = map[string]operation.Fields{
 	operation.Append:         operation.FieldPosition | operation.FieldTimestamp,
-	operation.Poll:           operation.FieldPosition | operation.FieldRecords | operation.FieldCount | bounds,
+	operation.Poll:           operation.FieldPosition | operation.FieldRecords | operation.FieldCount | bounds | operation.FieldResumeAt,
 	operation.GetBookmark:    operation.FieldPosition | operation.FieldFound,
 	operation.ListOffsets:    operation.FieldPosition | operation.FieldFound | operation.FieldTimestamp,
 	operation.DeleteRecords:  operation.FieldPosition,
@@ -25,6 +30,8 @@ var resultsOf = map[string]operation.Fields{
 	operation.Count:          operation.FieldPosition | operation.FieldCount,
 	operation.NewIncarnation: results,
 }
+
+func usedBy(o *operation.Op) operation.Fields { return o.Kind().Arguments() | resultsOf[o.F] }
 
 // ReportUnused gives d.Unused each field of v that no check of its operation reads. The caller must have called Finish.
 func (d *Decoder) ReportUnused(v *Values) {

@@ -1,11 +1,13 @@
 package fields
 
 import (
+	"slices"
+
 	"purgelab/linearizability/internal/form"
 	"purgelab/model/operation"
 )
 
-var wireFields = [...]string{"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms"}
+var wireFields = [...]string{"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms", "keys", "tombstones", "replica"}
 
 // wire decodes the field on_wire. It refuses unknown members, because ignoring one could change the verdict.
 func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
@@ -25,6 +27,13 @@ func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
 			err = NotNegative(x, &w.Held)
 		case name == "acknowledged":
 			err = NotNegative(x, &w.Acknowledged)
+		case name == "replica":
+			err = Unsigned(x, &w.Replica)
+		case name == "keys":
+			err = List(x, &w.Keys, func(key *form.Value, to *string) error { return shared(d, key, to) })
+		case name == "tombstones":
+			err = List(x, &w.Tombstones, Unsigned)
+			slices.Sort(w.Tombstones)
 		case name == "bytes":
 			var size uint32
 			err = Unsigned(x, &size)

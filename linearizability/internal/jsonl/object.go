@@ -82,6 +82,13 @@ func texts[T ~string](v *object, name string, all []T) {
 	}
 }
 
+// numbers writes an array of numbers unless it is empty.
+func numbers[T int64 | uint32](v *object, name string, all []T) {
+	if len(all) > 0 {
+		v.list(name, len(all), func(b []byte, i int) []byte { return strconv.AppendInt(b, int64(all[i]), 10) })
+	}
+}
+
 // appendQuoted appends s as encoding/json writes it, without the escaping of <, > and &.
 func appendQuoted(b []byte, s string) []byte {
 	for i := range len(s) {

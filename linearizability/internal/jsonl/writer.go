@@ -156,7 +156,37 @@ func AppendRequest(b []byte, o *operation.Op) []byte {
 	v.position("before", o.Before)
 	v.flag("from_start", o.FromStart)
 	v.flag("follows", o.Follows)
+	v.flag("tombstone", a.Tombstone)
+	v.nonEmpty("transactional_id", a.Transaction)
+	if a.Committed != nil {
+		v.key("committed")
+		v.b = strconv.AppendBool(v.b, *a.Committed)
+	}
+	if a.ReadCommitted {
+		v.text("isolation_level", "read_committed")
+	}
+	if a.Wire != nil {
+		v.wire(a.Wire)
+	}
 	return v.end()
+}
+
+// wire writes the members that the model needs. The times in the others serve only to account for a whole recording.
+func (v *object) wire(w *operation.Wire) {
+	without := *v
+	v.key("on_wire")
+	members := begin(v.b)
+	members.nonZero("connection", uint64(w.Connection))
+	members.flag("unreplicated", w.Unreplicated)
+	members.nonZero("replica", uint64(w.Replica))
+	members.nonZero("bytes", uint64(w.Bytes))
+	numbers(&members, "age_ms", w.AgesMillis)
+	texts(&members, "keys", w.Keys)
+	numbers(&members, "tombstones", w.Tombstones)
+	v.b = members.end()
+	if members.empty {
+		*v = without
+	}
 }
 
 // AppendAnswer appends to b the value of the event that records a.
@@ -193,6 +223,7 @@ func (v *object) answer(a *operation.Answer) {
 	}
 	optional(v, "start", a.Start)
 	optional(v, "end", a.End)
+	optional(v, "resume_at", a.ResumeAt)
 	v.nonZero("session", uint64(a.Session))
 	v.position("agreed", a.Agreed)
 }

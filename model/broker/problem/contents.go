@@ -37,6 +37,7 @@ func Execute(rules broker.Rules, ops []operation.Op) (c Contents, ok bool) {
 		ops[i].Call, ops[i].Return = int64(2*i+1), int64(2*i+2)
 	}
 	rules.BeginsEmpty = true
+	operation.LinkTransactions(ops)
 	p := New(rules, ops)
 	if len(p.Violations) > 0 || p.Unsupported != "" {
 		return c, false

@@ -90,7 +90,7 @@ func (p *History) AddSteps(m Model) {
 		o := &p.Ops[i]
 		// A Pulsar truncation that failed may have moved some of the cursors.
 		failed := o.Outcome == operation.NoEffect && !(p.Cursors && o.F == operation.Purge)
-		if failed || p.Repeat[i] || o.F == operation.NewIncarnation || o.ManagesTopic() || o.F == operation.Register && !p.Protocol {
+		if failed || p.Repeat[i] || o.F == operation.NewIncarnation || o.F == operation.EndTransaction || o.ManagesTopic() || o.F == operation.Register && !p.Protocol {
 			continue
 		}
 		before := len(p.Steps)
