@@ -23,6 +23,10 @@ const (
 	heapPerMillion = 1350 << 20
 )
 
+// longRunGCPercent is the garbage collection target of a run that keeps its records on disk. Its heap
+// stays small, so the default target would spend a fifth of the time on collections.
+const longRunGCPercent = 300
+
 // slowRestartOps is the number of operations above which a run spends most of its time replaying
 // whole journals when replicas restart.
 const slowRestartOps = 200_000
@@ -34,6 +38,9 @@ func runOnce(cmd *cobra.Command, s run.Settings, out string) (*run.Result, error
 	warnOfCost(cmd.ErrOrStderr(), &s, cmp.Or(out, os.TempDir()))
 	if logger(cmd).IsDebug() {
 		return run.Run(cmd.Context(), s)
+	}
+	if s.Ops > run.LongOps && os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(longRunGCPercent)
 	}
 	if s.Ops > run.LongOps && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(heapPerMillion * max(1, float64(s.Ops)/1e6) * max(1, float64(s.Replicas)/3)))
