@@ -15,6 +15,7 @@ import (
 
 const (
 	checkout       = "../.."
+	goPage         = "docs/go.md"
 	logtestExample = "linearizability/probe/logtest/testdata/example/example_test.go"
 )
 
@@ -64,6 +65,15 @@ func TestLogtestExampleFailsWithoutItsFsync(t *testing.T) {
 	require.Contains(t, out, "power")
 }
 
+func TestGoPageQuotesTheExamples(t *testing.T) {
+	examples := readCheckout(t, logtestExample) + readCheckout(t, "linearizability/foreign/contract/example_test.go")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readCheckout(t, goPage), -1)
+	require.NotEmpty(t, blocks)
+	for _, block := range blocks {
+		require.Contains(t, examples, block[1])
+	}
+}
+
 // outsideModule is a user's module, which has the lines for go.mod that the manual gives.
 type outsideModule struct {
 	t   *testing.T
@@ -73,8 +83,8 @@ type outsideModule struct {
 func newOutsideModule(t *testing.T) outsideModule {
 	root, err := filepath.Abs(checkout)
 	require.NoError(t, err)
-	lines := regexp.MustCompile("(?s)```gomod\n(.*?)```").FindStringSubmatch(readCheckout(t, "docs/brokers.md"))
-	require.NotNil(t, lines, "docs/brokers.md has no gomod block")
+	lines := regexp.MustCompile("(?s)```gomod\n(.*?)```").FindStringSubmatch(readCheckout(t, goPage))
+	require.NotNil(t, lines, "%s has no gomod block", goPage)
 	version := regexp.MustCompile(`(?m)^go .*\n`).FindString(readCheckout(t, "go.mod"))
 
 	m := outsideModule{t, t.TempDir()}

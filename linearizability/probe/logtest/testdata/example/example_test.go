@@ -1,4 +1,4 @@
-// Copy this file into your module, and run go test. docs/brokers.md has the lines for go.mod.
+// Copy this file into your module, and run go test. docs/go.md has the lines for go.mod.
 package example
 
 import (
