@@ -239,7 +239,8 @@ func (v *Drive) Rest() error {
 
 // finishWork lets the replica choose and do its disk work until none is left.
 func (d *driver) finishWork() error {
-	const most = 1000 // more than any scenario or test vector needs
+	const jobs = 32 // more than a replica has pending
+	most := jobs * d.stepLimit()
 	for range most {
 		if out, err := d.Step(replica.Input{Work: true}); err != nil || !out.Work {
 			return err

@@ -202,8 +202,7 @@ func (d *driver) work(j replica.Job, action observe.Action) (bool, error) {
 
 // until runs the replica's job j until the replica emits action.
 func (d *driver) until(j replica.Job, action observe.Action) error {
-	const most = 32 // more than any job needs
-	for range most {
+	for range d.stepLimit() {
 		if done, err := d.work(j, action); done || err != nil {
 			return err
 		}

@@ -89,8 +89,7 @@ func takeGroupPurge(g *group, a *groupAct) error {
 // boot may have emitted it already.
 func takeGroupPurgeSteps(g *group, a *groupAct) error {
 	m := g.of(a)
-	const most = 32 // more steps than any purge needs
-	for range most {
+	for range g.stepLimit() {
 		if m.emitted(a.Action, a.N) {
 			return nil
 		}

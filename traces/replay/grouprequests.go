@@ -44,8 +44,7 @@ func (g *group) look(id int, q *op.Request) (op.Reply, error) {
 	m := g.members[id]
 	g.answers = g.answers[:0]
 	m.Replica.Look(replica.Request{Token: readToken, Op: q})
-	const most = 32 // more steps than the pending reads need
-	for range most {
+	for range g.stepLimit() {
 		if i := slices.IndexFunc(g.answers, func(x replica.Answer) bool { return x.Token == readToken }); i >= 0 {
 			return g.answers[i].Reply, nil
 		}

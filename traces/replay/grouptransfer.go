@@ -41,8 +41,7 @@ func takeGroupCompact(g *group, a *groupAct) error {
 	if err := g.step(m, replica.Input{Tick: true}); err != nil {
 		return err
 	}
-	const most = 64 // more files than any journal has
-	for range most {
+	for range g.stepLimit() {
 		if err := g.step(m, replica.Input{Work: true, Job: replica.Trim}); err != nil {
 			return err
 		}
@@ -307,9 +306,8 @@ func (g *group) expect(m *member, action observe.Action, take func() error) erro
 // until runs replica m's background task j, such as a snapshot install, step by step until m emits a
 // trace event for the given TLA+ action. It returns an error if that takes too many steps.
 func (g *group) until(m *member, j replica.Job, action observe.Action) error {
-	const most = 32 // more than any job needs
 	m.seen = m.seen[:0]
-	for range most {
+	for range g.stepLimit() {
 		if err := g.step(m, replica.Input{Work: true, Job: j}); err != nil {
 			return err
 		}

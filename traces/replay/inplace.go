@@ -47,8 +47,7 @@ func takeBootInPlace(d *driver, a *localAct) error {
 
 // cleanUntil runs the steps of the replica's purge until done holds.
 func (d *driver) cleanUntil(a *localAct, done func() bool) error {
-	const most = 16 // more steps than any cleanup needs
-	for range most {
+	for range d.stepLimit() {
 		if _, err := d.work(replica.PurgeOn, ""); err != nil || done() {
 			return err
 		}

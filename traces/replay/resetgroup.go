@@ -70,8 +70,7 @@ func takePurgeLocally(g *group, a *groupAct) error {
 	if err := g.step(m, replica.Input{Intents: []replica.Intent{{Generation: a.G}}}); err != nil {
 		return err
 	}
-	const most = 32 // more steps than any purge needs
-	for range most {
+	for range g.stepLimit() {
 		if m.emitted("PurgeComplete", 0) {
 			return nil
 		}

@@ -174,8 +174,7 @@ func takeCompact(d *driver, a *localAct) error {
 	if err := d.step(replica.Input{Tick: true}); err != nil {
 		return err
 	}
-	const most = 32 // more files than any journal has
-	for range most {
+	for range d.stepLimit() {
 		if err := d.step(replica.Input{Work: true, Job: replica.Trim}); err != nil {
 			return err
 		}

@@ -229,9 +229,8 @@ func (r vectorRun) awaitRetry(n int) error {
 // applyWithoutCleanup commits op n, and gives the replica the steps that it needs to apply it. Obsolete files
 // stay until the next checkpoint, so that a recovery or a snapshot can find them.
 func (r vectorRun) applyWithoutCleanup(n int) error {
-	const most = 32 // more than a purge needs
 	err := r.commit(n)
-	for i := 0; i < most && err == nil && r.applied() < n; i++ {
+	for i := 0; i < r.stepLimit() && err == nil && r.applied() < n; i++ {
 		job := replica.ApplyOne
 		if r.Replica.View().Purging {
 			job = replica.PurgeOn
