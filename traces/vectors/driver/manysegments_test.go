@@ -42,13 +42,28 @@ func TestBugsThatNeedSeveralSegmentsFailAtAnySize(t *testing.T) {
 			require.GreaterOrEqual(t, report.SegmentsUnlinked, 2)
 			require.Equal(t, play.Held, status(report, vectors.DurableRemoval))
 		})
-		for _, bug := range []string{"frees-too-much", "keeps-last-two", "rolls-once", "frees-newest-first", "ignores-unlink-error", "sorts-as-text"} {
+		for _, bug := range []string{
+			"frees-too-much", "frees-last-message", "frees-at-base", "keeps-last-two", "rolls-once", "reuses-names",
+			"frees-newest-first", "ignores-unlink-error", "sorts-as-text",
+		} {
 			t.Run(design+bug, func(t *testing.T) {
 				report := runOnSegments(t, vectors.DeleteRecordsSuite, design+bug)
-				require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
+				want := []vectors.Guarantee{vectors.Messages}
+				if bug == "reuses-names" { // it also loses appends of the case itself
+					want = append(want, vectors.DurableAppends)
+				}
+				require.Equal(t, want, violated(report), report.String())
 			})
 		}
 	}
+}
+
+func TestDeletionReachesABoundaryWithinABatch(t *testing.T) {
+	const design = "777 counts splits-at-roll frees"
+	report := runOnSegments(t, vectors.DeleteRecordsSuite, design)
+	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
+	report = runOnSegments(t, vectors.DeleteRecordsSuite, design+" frees-last-message")
+	require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
 }
 
 func TestCorrectDesignsPassOnSeveralSegments(t *testing.T) {
@@ -89,7 +104,13 @@ func TestLogThatRollsMustUnlinkTwoSegments(t *testing.T) {
 	report = runOnSegments(t, vectors.DeleteRecordsSuite, "1000000 frees keeps-two-more")
 	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.Equal(t, 5, report.SegmentsRead)
+	require.Contains(t, report.String(), "not tested more than ten segments")
 	report = runOnSegments(t, vectors.DeleteRecordsSuite, "1000000 frees keeps-two-more ends-at-gap frees-newest-first")
+	require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
+}
+
+func TestSegmentAndItsIndexCountAsOne(t *testing.T) {
+	report := runOnSegments(t, vectors.DeleteRecordsSuite, "400000 frees has-indexes keeps-one-more ends-at-gap frees-newest-first")
 	require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
 }
 

@@ -49,6 +49,8 @@ type filler struct {
 	paths []string // the log's files
 	// largest is the size of the largest append that the log has not refused, and segment the sum of those before its first roll.
 	largest, segment int
+	// nearlyFull is the sum of the appends that have not yet rolled in the finest pass over the first segment.
+	nearlyFull int
 	// unrolled holds the logs at the end of the passes that have found no roll within the whole limit.
 	unrolled []*Segments
 	// failing is the pass that a failed request has ended, or nil.
@@ -116,7 +118,7 @@ func (t *filler) findBulk(byCount bool, limit fillLimit) (_ *Filling, size int, 
 		case err != nil:
 			return nil, 0, err
 		}
-		t.segment = max(t.segment, t.total()+size)
+		t.segment, t.nearlyFull = max(t.segment, t.total()+size), t.total()
 		switch {
 		case len(t.appends) < maxShortMessages && min(largest, t.largest) > fine && size == 1:
 			return nil, 0, errSmallSegments

@@ -91,9 +91,13 @@ func (f *Filling) batch(size, offset int) []string {
 	count, length := f.shape(size)
 	messages := make([]string, count)
 	for i := range messages {
-		messages[i] = inject.RandomPiece(uint32(offset+i)*2654435761, length) // Knuth's multiplicative hash
+		messages[i] = message(offset+i, length)
 	}
 	return messages
+}
+
+func message(offset, length int) string {
+	return inject.RandomPiece(uint32(offset)*2654435761, length) // Knuth's multiplicative hash
 }
 
 // messages returns all messages by their offsets.

@@ -2,7 +2,6 @@ package play
 
 import (
 	"context"
-	"path"
 	"slices"
 
 	"purgelab/traces/vectors"
@@ -27,8 +26,8 @@ type evidence struct {
 	rolled, freed bool
 	// freedWithFaults is set if a step that gets faults has unlinked one.
 	freedWithFaults bool
-	// recoveredSegments is the number of segments whose messages a recovery has served, and unlinked the most files of one
-	// kind that a removal has freed on those.
+	// recoveredSegments is the number of segments whose messages a recovery has served, and unlinked the most
+	// that a removal has freed of those.
 	recoveredSegments, unlinked int
 	// rolledFilling is set if an op or a checkpoint has created a file in a run on a filling.
 	rolledFilling bool
@@ -63,7 +62,7 @@ func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) b
 func (r *run) noteFiles(q adapter.Request, seen inject.Observation) {
 	removes, created := q.Op != nil && q.Op.Kind.Removes(), len(seen.Created) > 0
 	if removes {
-		r.gone = map[string]int{}
+		r.gone = []string{}
 	}
 	if q.Op != nil && q.Op.Kind == vectors.Append && (len(r.shown.Messages) > 0 || r.variant.Filling != nil) {
 		r.rolled = r.rolled || created
@@ -76,13 +75,9 @@ func (r *run) noteFiles(q adapter.Request, seen inject.Observation) {
 	}
 	r.freed = true
 	r.freedWithFaults = r.freedWithFaults || r.Steps[r.step].FaultsPerRun() > 0
-	if r.variant.segments == nil {
-		return
-	}
-	for _, file := range seen.Freed {
-		kind := path.Ext(inject.FilePattern(file)) // a segment may have an index of the same name
-		r.gone[kind]++
-		r.unlinked = max(r.unlinked, r.gone[kind])
+	if log := r.variant.segments; log != nil {
+		r.gone = append(r.gone, seen.Freed...)
+		r.unlinked = max(r.unlinked, log.Count(r.gone))
 	}
 }
 

@@ -79,8 +79,8 @@ type run struct {
 	assumesTear    bool              // a power loss has torn a write where ext4 does that only under an assumption
 	transcript     []inject.SentRequest
 	lastCrash      powerfs.Aftermath // what the latest crash has left
-	// gone counts the files that the latest removal and its checkpoints have unlinked, by extension. It is nil before one.
-	gone map[string]int
+	// gone holds the paths that the latest removal and its checkpoints have unlinked. It is nil before one.
+	gone []string
 }
 
 // run makes one run. explained holds the findings that it need not show again.

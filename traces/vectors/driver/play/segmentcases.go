@@ -25,8 +25,10 @@ const (
 	// acrossMore does the same on still more, if no removal has unlinked two. A log may keep some segments before its start, or
 	// merge small ones.
 	acrossMore
+	// toTheBoundary deletes up to each offset around the end of the first segment, and then fills another. It has no faults.
+	toTheBoundary
 
-	segmentCases = acrossMore
+	segmentCases = toTheBoundary
 )
 
 const (
@@ -56,7 +58,7 @@ func (s *schedule) coverSegments(ctx context.Context, posix bool, earlier map[st
 	}
 	onFewer := map[string]bool{}
 	// The log of the last case depends on what the others have unlinked.
-	for _, numbers := range [][]int{{intoTheFirst, acrossTwo}, {acrossMany}, {acrossMore}} {
+	for _, numbers := range [][]int{{intoTheFirst, acrossTwo, toTheBoundary}, {acrossMany}, {acrossMore}} {
 		var runners []*caseRunner
 		for _, number := range numbers {
 			i := s.indexOfSegmentCase(number)
@@ -75,7 +77,7 @@ func (s *schedule) coverSegments(ctx context.Context, posix bool, earlier map[st
 			v := Variant{posix: posix, segments: log, costly: log.BytesFrom(0) > costlyViewBytes}
 			if !posix {
 				faults := vectors.Int(1)
-				if number >= acrossMany && v.costly && s.mostUnlinked() >= minUnlinked { // cheaper runs have had them
+				if number > acrossTwo && v.costly && s.mostUnlinked() >= minUnlinked { // cheaper runs have had them
 					faults = 0
 				}
 				s.cases[i].Case = &vectors.Case{Suite: s.cases[i].Suite, Steps: segmentSteps(s.cases[i], log, faults)}
@@ -122,7 +124,9 @@ func (s *schedule) logOfSegmentCase(ctx context.Context, number int) *fill.Segme
 		return few
 	case len(few.Rolls) < minSegments-1:
 		return nil
-	case number == acrossTwo:
+	case number == toTheBoundary && s.cases[0].Suite == vectors.PurgeSuite:
+		return nil
+	case number == acrossTwo, number == toTheBoundary:
 		return few
 	case number == acrossMany && s.Fits(few, manySegments):
 		return fillSegments(manySegments)
@@ -174,6 +178,9 @@ func (r *Outcome) addSegments(s *schedule) {
 		summary, advice = "no recovery has read three segments", "configure a fixed size or count, or raise --segment-limit"
 	case r.SegmentsUnlinked < minUnlinked:
 		summary, advice = "no removal has unlinked two segments", "let checkpoint run the log's cleanup"
+	case hasAll && r.SegmentsRead < manySegments:
+		r.NotTested = append(r.NotTested, Gap{Name: "many-segments", Text: "more than ten segments, whose names may sort wrongly; run once with smaller ones"})
+		return
 	default:
 		return
 	}
@@ -185,9 +192,11 @@ func (r *Outcome) addSegments(s *schedule) {
 }
 
 // takesView reports whether the run checks a view after its current step. A costly one is left to the next recovery, or to
-// the case's first run.
+// the case's first run. A series of appends gets one, at its end.
 func (r *run) takesView() bool {
 	switch action := r.Steps[r.step].Action; {
+	case r.variant.segments != nil && action == vectors.Apply && r.nextIsWrite():
+		return false
 	case r.step == len(r.Steps)-1 && r.step > 0, !r.variant.hasCostlyViews():
 		return true
 	case r.variant.segments == nil:

@@ -22,7 +22,7 @@ type stepWriter struct {
 }
 
 func newStepWriter(suite string, messages []string) *stepWriter {
-	w := &stepWriter{suite: suite, now: vectors.Outcome{End: vectors.Int(len(messages)), Messages: messages, Bookmark: judge.NoBookmark}}
+	w := &stepWriter{suite: suite, now: vectors.Outcome{End: vectors.Int(len(messages)), Messages: slices.Clip(messages), Bookmark: judge.NoBookmark}}
 	w.add(vectors.Step{Action: vectors.Init, Ops: []vectors.Op{{Kind: vectors.Append, Messages: messages, Incarnation: 1}}})
 	return w
 }
@@ -80,11 +80,20 @@ func (w *stepWriter) restart() {
 	w.add(vectors.Step{Action: vectors.Replay})
 }
 
-// append adds the append of one message.
-func (w *stepWriter) append() {
-	op := vectors.Op{Kind: vectors.Append, Messages: []string{"m0"}, Incarnation: 1}
-	w.now.End, w.now.Messages = w.now.End+1, slices.Concat(w.now.Messages, op.Messages)
+// append adds the append of one batch.
+func (w *stepWriter) append(messages ...string) {
+	op := vectors.Op{Kind: vectors.Append, Messages: messages, Incarnation: 1}
+	w.now.End, w.now.Messages = w.now.End+vectors.Int(len(messages)), append(w.now.Messages, messages...)
 	w.add(vectors.Step{Action: vectors.Apply, Ops: []vectors.Op{op}})
+}
+
+// keep adds some appends, a checkpoint and a restart.
+func (w *stepWriter) keep(batches ...[]string) {
+	for _, batch := range batches {
+		w.append(batch...)
+	}
+	w.add(vectors.Step{Action: vectors.Checkpoint})
+	w.restart()
 }
 
 // segmentSteps returns the steps of a case on a log. Each begins with a restart, and with a view of all messages. One
@@ -99,9 +108,14 @@ func segmentSteps(c Case, log *fill.Segments, faults vectors.Int) []vectors.Step
 	middleOf := func(segment int) int { return (bounds[segment] + bounds[segment+1]) / 2 }
 	switch purges := c.Suite == vectors.PurgeSuite; {
 	case purges && c.segments == intoTheFirst:
-		w.append()
-		w.add(vectors.Step{Action: vectors.Checkpoint})
-		w.restart()
+		w.keep([]string{"m0"})
+		return w.steps
+	case c.segments == toTheBoundary:
+		// The message that has rolled is the first of its segment in some logs, and the last in others.
+		for offset := log.Rolls[0] - 1; offset <= log.Rolls[0]+1; offset++ {
+			w.remove(offset, 0)
+		}
+		w.keep(log.Refill()...)
 		return w.steps
 	case purges:
 		w.remove(len(log.Names), faults)
@@ -114,6 +128,6 @@ func segmentSteps(c Case, log *fill.Segments, faults vectors.Int) []vectors.Step
 		w.remove(middleOf(min(2, full-1)), 0)
 		w.remove(len(log.Names)-2, faults)
 	}
-	w.append()
+	w.append("m0")
 	return w.steps
 }

@@ -29,6 +29,9 @@ SWITCHES = {
     "has-capacity": "Each append to a segment of 64 KiB is refused.",
     "ends-at-gap": "The recovery unlinks the segments that follow a missing one.",
     "keeps-two-more": "With `frees`, a deletion keeps two of the segments that it could unlink.",
+    "keeps-one-more": "With `frees`, a deletion keeps one of the segments that it could unlink.",
+    "has-indexes": "Each segment has an empty second file with the same extension.",
+    "splits-at-roll": "With `counts`, a segment ends within a batch. Such a batch is not atomic.",
     "writes-diagnostics": "Each start and each op write to a file that nothing reads.",
     "calls-syncfs": "Every fsync is a syncfs.",
     "needs-fifo": "A deletion makes a FIFO, which the driver's disk lacks.",
@@ -58,6 +61,9 @@ SWITCHES = {
     "purges-last-segment": "A purge removes only the messages of the last segment.",
     "empties-at-open": "The recovery discards every record.",
     "frees-too-much": "With `frees`, a deletion also unlinks the segment that holds its offset.",
+    "frees-last-message": "With `frees`, a deletion unlinks a segment whose last message it keeps.",
+    "frees-at-base": "With `frees`, a deletion unlinks the full segment that begins at its offset.",
+    "reuses-names": "A new segment is numbered by the count of the others, and so replaces one after a deletion.",
     "leaves-trash": "With `frees-at-checkpoint`, a segment is renamed before its unlink. The recovery refuses that name.",
     "exits-at-roll": "The adapter exits once it has created a segment for an append.",
     "cuts-long-records": "The recovery cuts the log off at a record of more than 8000 bytes.",
@@ -128,7 +134,7 @@ class Log:
             if name != "0.seg" and os.path.getsize(f"{self.directory}/{name}") == 0:
                 os.unlink(f"{self.directory}/{name}")
                 raise OSError(f"empty file {self.directory}/{name}")
-        segments = sorted(int(name.removesuffix(".seg")) for name in names if name.endswith(".seg")) or [0]
+        segments = sorted(int(name.removesuffix(".seg")) for name in names if name.endswith(".seg") and name[0] != "i") or [0]
         while "keeps-last-two" in ON and len(segments) > 2:
             os.unlink(f"{self.directory}/{segments.pop(0)}.seg")
         while "ends-at-gap" in ON and segments[-1] - segments[0] >= len(segments):
@@ -193,6 +199,8 @@ class Log:
     def switch_to(self, segment: int) -> None:
         self.close()
         self.fd = os.open(f"{self.directory}/{segment}.seg", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+        if "has-indexes" in ON:
+            os.close(os.open(f"{self.directory}/i{segment}.seg", os.O_CREAT))
         self.segment = segment
         self.ends[segment] = self.base = self.end
 
@@ -222,7 +230,9 @@ class Log:
         elif rolls:
             if "forgets-old-segments" not in ON:
                 self.sync()
-            self.switch_to(self.segment + 1)
+            self.switch_to(len(self.ends) if "reuses-names" in ON else self.segment + 1)
+            if "reuses-names" in ON:
+                os.ftruncate(self.fd, 0)
             self.sync_directory()
             if "exits-at-roll" in ON:
                 sys.exit("no room in the table of segments")
@@ -248,8 +258,12 @@ class Log:
         self.ends[self.segment] = self.end = offset + len(batch)
 
     def free(self, below: int) -> None:
-        old = [segment for segment, end in list(self.ends.items())[:-1] if end <= below or "frees-too-much" in ON]
-        old = old[:-2] if "keeps-two-more" in ON else old
+        below += "frees-last-message" in ON
+        full = list(self.ends.items())[:-1]
+        old = [segment for segment, end in full if end <= below or "frees-too-much" in ON]
+        if "frees-at-base" in ON and below in self.ends.values():
+            old = [segment for segment, _ in full[: len(old) + 1]]
+        old = old[:-2] if "keeps-two-more" in ON else old[:-1] if "keeps-one-more" in ON else old
         for segment in reversed(old) if "frees-newest-first" in ON else old:
             path = f"{self.directory}/{segment}.seg"
             if "leaves-trash" in ON:
@@ -260,6 +274,8 @@ class Log:
             except OSError:
                 if "ignores-unlink-error" not in ON:
                     raise
+            if "has-indexes" in ON:
+                os.unlink(f"{self.directory}/i{segment}.seg")
             del self.ends[segment]
 
     def read(self, offset: int) -> list[str]:
@@ -275,8 +291,12 @@ class Log:
             longest = max(map(len, op["messages"]))
             if longest > 8000 and "limits-messages" in ON or longest > 1000 and "refuses-pages" in ON:
                 raise OSError("message too long")
-            for batch in [[m] for m in op["messages"]] if "splits-batch" in ON else [op["messages"]]:
-                self.store(self.start, batch)
+            rest = op["messages"]
+            while rest:
+                room = SEGMENT_SIZE - (self.end - self.base) % SEGMENT_SIZE if "splits-at-roll" in ON else len(rest)
+                count = 1 if "splits-batch" in ON else room
+                self.store(self.start, rest[:count])
+                rest = rest[count:]
         elif op["kind"] == "purge" and op["generation"] > self.generation:
             self.store(0, [], op["generation"], -1)
             if "frees" in ON:
