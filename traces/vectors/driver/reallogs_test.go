@@ -389,10 +389,16 @@ func TestBadger(t *testing.T) {
 			cause:    `(\w+ succeeds although a call on MANIFEST has failed)?`,
 			report:   `\nstopped: file does not exist for table`,
 		}, {
-			row: `fails with "Create a new file"`, shownBy: 1, hasTwoErrors: true,
+			// openMemTables and valueLog.open each take the result NewFile for an error.
+			row: "an empty `.mem` file", shownBy: 1,
 			violates: []vectors.Guarantee{vectors.Opens},
 			cause:    `(.*<n>\.(mem|vlog|sst).*)?`,
-			report:   `\nstopped: .*Create a new file`,
+			report:   `\nstopped: while opening memtables .*Create a new file`,
+		}, {
+			row: "an empty `.vlog` file", shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `(.*<n>\.vlog.*)?`,
+			report:   `\nstopped: During db\.vlog\.open .*Create a new file`,
 		}},
 	}
 	badger.check(t, library(t, "badger", "."))

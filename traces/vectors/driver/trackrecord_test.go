@@ -69,15 +69,6 @@ type recordedBug struct {
 	report string
 	// masksTears is set if the bug fails the runs that would test TornWrites, even without their assumption.
 	masksTears bool
-	// hasTwoErrors is set if the log fails with either of two texts, which a report joins only if they share a cause.
-	hasTwoErrors bool
-}
-
-// requireShownOnce requires that one kind of failure shows the bug, or one for each of its errors.
-func (b recordedBug) requireShownOnce(t *testing.T, kinds []explain.Kind) {
-	if !b.hasTwoErrors || len(kinds) != 2 {
-		require.Len(t, kinds, 1, "the report must show this bug once: %s", b.row)
-	}
 }
 
 // The causes that several logs have, as patterns that lack the file.
@@ -124,7 +115,7 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 			if bugs := l.bugsShownBy(cases); len(bugs) > 0 {
 				kinds := l.kindsByRow(t, runCases(t, cases, false))
 				for _, b := range bugs {
-					b.requireShownOnce(t, kinds[b.row])
+					require.Len(t, kinds[b.row], 1, "the report must show this bug once: %s", b.row)
 				}
 			}
 		}
@@ -228,7 +219,7 @@ func (l realLog) bugsShownBy(cases []play.Case) []recordedBug {
 func (l realLog) checkReport(t *testing.T, report *explain.Report, cases []play.Case) {
 	kinds, masksTears := l.kindsByRow(t, report), false
 	for _, b := range l.bugsShownBy(cases) {
-		b.requireShownOnce(t, kinds[b.row])
+		require.Len(t, kinds[b.row], 1, "the report must show this bug once: %s", b.row)
 		masksTears = masksTears || b.masksTears
 	}
 	for _, row := range report.Guarantees {

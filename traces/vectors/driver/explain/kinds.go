@@ -42,9 +42,13 @@ type explained struct {
 	cause cause
 }
 
+// sameCause tells the logs that open at a later attempt apart by their errors. The threads of such a log can leave
+// several files for it to trip over at one crash.
 func (e explained) sameCause(other explained) bool {
-	harmless := func(e explained) bool { return e.Finding.Reopening == play.OpensIntact }
-	return e.Known == other.Known && harmless(e) == harmless(other) && slices.ContainsFunc(e.cause.keys, func(key string) bool { return slices.Contains(other.cause.keys, key) })
+	if e.Finding.Reopening == play.OpensIntact || other.Finding.Reopening == play.OpensIntact {
+		return e.sameError(other)
+	}
+	return e.Known == other.Known && slices.ContainsFunc(e.cause.keys, func(key string) bool { return slices.Contains(other.cause.keys, key) })
 }
 
 func (e explained) sameSymptom(other explained) bool {
