@@ -1,5 +1,11 @@
 // Package adapter defines the requests that "purgelab vectors run" sends to a log's adapter, and the
 // replies. Each is one line of JSON. docs/vector-adapter.md describes the protocol.
+//
+// Iggy and nisshi have no adapter. Iggy's install, at commit cc269ef, removes the old segments first, and relies on a new
+// transfer after a crash. No waiver allows that loss, so that design needs a list of known failures. For a later release,
+// an adapter could perform a purge as a re-creation, or run DeleteSegments as delete-records with the waiver exact-deletion.
+// One for nisshi would run delete-records with durable-appends and without snapshots or compacted topics, and count each
+// statement or object request as a call.
 package adapter
 
 import "purgelab/traces/vectors"
