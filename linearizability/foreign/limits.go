@@ -2,8 +2,11 @@ package foreign
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -12,6 +15,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
 	"purgelab/linearizability/internal/form"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -51,6 +55,24 @@ func (r *Reader) limitsEvent(event *form.Value, topic string) (err error) {
 	return err
 }
 
+// HasLimits reports whether the history states limits for the topic of a partition.
+func (s *Source) HasLimits(p op.Partition) bool { return s.limits[p] != nil }
+
+// WriteLimits writes those limits as events that name no topic, for a file of Source.Write with only that partition.
+func (s *Source) WriteLimits(w io.Writer, p op.Partition) error {
+	var lines []byte
+	for _, period := range slices.Backward(s.limits[p]) {
+		limits := map[string]int64{"age_ms": period.ageMillis, "bytes": period.bytes, "tombstone_ms": period.tombstoneMillis}
+		maps.DeleteFunc(limits, func(_ string, limit int64) bool { return limit == unlimited })
+		value, _ := json.Marshal(limits) // numbers cannot fail
+		if period.from <= period.through {
+			lines = jsonl.AppendNemesis(lines, history.LimitsEvent, value, jsonl.Time{Text: s.TimeText(max(period.from, 1))})
+		}
+	}
+	_, err := w.Write(lines)
+	return err
+}
+
 // limitsPeriod is a limitsEvent that is in force from one instant through another.
 type limitsPeriod struct {
 	topicLimits
@@ -85,8 +107,10 @@ func (r *Reader) applyWire(ops []operation.Op) error {
 	if err != nil {
 		return err
 	}
+	r.source.limits = map[op.Partition][]limitsPeriod{}
 	for p, log := range limited {
-		r.applyLimits(log, r.periods(r.limitsOf(p), last), tick)
+		r.source.limits[p] = r.periods(r.limitsOf(p), last)
+		r.applyLimits(log, r.source.limits[p], tick)
 	}
 	return nil
 }

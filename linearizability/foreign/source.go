@@ -19,6 +19,7 @@ type Source struct {
 	files                 []sourceFile
 	processes, partitions map[int]string
 	topics                map[op.Partition]string
+	limits                map[op.Partition][]limitsPeriod // the latest period first
 	clock                 clock
 	times                 []stamp // time of each instant, from 1; nil if instants equal times
 	untimed               bool    // instants are event numbers, not times

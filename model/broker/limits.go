@@ -1,10 +1,12 @@
 package broker
 
+import "purgelab/model/operation"
+
 // Limits are the retention limits, under which a broker may remove messages without a request. Zero
 // sets no limit.
 //
 // A JetStream-style stream enforces its size limits before it acknowledges an append
-// (limits.go in package stream). Expiry by age, and all retention in a Kafka-style log, runs in the background
+// (limits.go in package stream). Expiry by age, and all retention of other brokers, runs in the background
 // and may be arbitrarily late. For those, the checker computes from the history the earliest time at
 // which each message may be removed. After that time, a reply may show that the message is gone.
 type Limits struct {
@@ -19,6 +21,10 @@ type Limits struct {
 	Aged func(called int64) int64
 	// Stated says that the history states limits of its own, which may have removed a message; see operation.Op.Expires.
 	Stated bool
+	// TombstonesAged is the same for the retention of tombstones. If it is nil, that retention is 0.
+	TombstonesAged func(time int64) int64
+	// StatedCompaction says that the history states when its topic is compacted; see operation.Wire.Compaction.
+	StatedCompaction bool
 	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
 	// nothing; see ackwait.go in package stream.
 	AckDeadline func(delivered int64) int64
@@ -41,3 +47,16 @@ func (r *Rules) Compacts() bool { return r.Limits.PerSubject > 0 }
 
 // HasGaps reports whether adjacent messages may have offsets that are not consecutive.
 func (r *Rules) HasGaps() bool { return r.Holes || r.Compacts() }
+
+// ImpliedBy adds the rules that some operations imply: the markers of transactions leave holes, and a history may state
+// that its topic is compacted.
+func (r Rules) ImpliedBy(ops []operation.Op) Rules {
+	for i := 0; i < len(ops) && r.Kind == Log; i++ {
+		o := &ops[i]
+		r.Holes = r.Holes || o.Ask.Transaction != ""
+		if w := o.Ask.Wire; w != nil && w.Compaction != nil && !r.Compacts() {
+			r.Limits.PerSubject, r.Limits.StatedCompaction = 1, true
+		}
+	}
+	return r
+}

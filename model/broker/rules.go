@@ -32,7 +32,7 @@ type Rules struct {
 	StaleReads bool // a read that is not a consumer's may show an earlier state
 	Retention  bool // the oldest messages may be removed without a request
 	Holes      bool // positions need not be consecutive
-	// Limits apply to a Stream without Cursors, and to a Log whose offsets never fall.
+	// Limits apply to a Log and to a Stream.
 	Limits Limits
 	// RemovedBefore is the time of a deletion of the topic that another partition's history records, or 0. No poll
 	// needs to return the messages that were acknowledged before it.
@@ -73,12 +73,15 @@ type Rules struct {
 	// PurgeDeadline maps the return of an accepted purge to the time by which it has
 	// applied. If it is nil there is no bound.
 	PurgeDeadline func(returned int64) int64
+	// MarkerDeadline does the same for the end of a transaction, which the next settled event also bounds.
+	MarkerDeadline func(returned int64) int64
 
 	// Rules of a Stream.
 	Cursors          bool // a purge moves subscriptions, and only closed ledgers are removed
 	Redelivery       bool // an acknowledged message may be delivered again
 	LaggingConsumers bool // a consumer may not yet have seen an append or a purge
 	AlwaysAdvances   bool // a delivery counts as acknowledged
+	LateLimits       bool // an append need not enforce the limits on size
 	// Opaque says that positions can be compared, but not added or subtracted. A read or a purge may
 	// name any position, and neither changes the end. Opaque requires Holes.
 	Opaque bool
@@ -97,7 +100,7 @@ type Rules struct {
 // guarantee waived. Package model implements that behaviour independently, so it must accept every
 // linearization that is found under r.
 func (r *Rules) IsReference() bool {
-	waives := r.ShortPolls || r.StaleReads || r.Retention || r.Holes || r.AcceptedPurges || r.UndoneCuts || r.LowWatermarks
+	waives := r.ShortPolls || r.StaleReads || r.Retention || r.Holes || r.AcceptedPurges || r.UndoneCuts || r.LowWatermarks || r.Limits.IsSet()
 	return r.Complete && !waives && !r.NextOffsetCommits
 }
 

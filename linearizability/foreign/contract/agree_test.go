@@ -119,7 +119,7 @@ func (w kept) record(r *rand.Rand, clients, count int, unknown float64) []operat
 	if w.noPositions {
 		return withoutPositions(ops)
 	}
-	return ops
+	return withTransactions(ops)
 }
 
 // withSomeAllowances returns the named contract with a random subset of its optional guarantees waived.
@@ -159,7 +159,7 @@ func seedCount() uint64 { return seeds.OrFewer(seeds.Count(), 4) }
 
 // Histories of a correct simulated broker pass, whichever guarantees are waived.
 func TestRightHistoriesPass(t *testing.T) {
-	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
+	for _, w := range slices.Concat(worlds, lifecycleWorlds, cleanerWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			for seed := range 6 * seedCount() {
 				r := rand.New(rand.NewPCG(seed, 1))
@@ -171,6 +171,9 @@ func TestRightHistoriesPass(t *testing.T) {
 					if w.noPositions && rep.Total.Verdict == verdict.Undecided && strings.HasSuffix(rep.Total.Reason, "needs the field position") {
 						continue // a broken broker could have given the same replies
 					}
+					if rep.Total.Verdict == verdict.Undecided && strings.Contains(rep.Total.Reason, "a transaction that may not have closed") {
+						continue // the history ends before a marker
+					}
 					require.Equal(t, verdict.Pass, rep.Total.Verdict, "seed %d, %v: %s %v%s", seed, c.allowed, rep.Total.Reason, rep.Total.Shown, listing(ops))
 				}
 			}
@@ -181,7 +184,7 @@ func TestRightHistoriesPass(t *testing.T) {
 // The fast search, porcupine and a search without reductions agree under every contract.
 func TestCheckersAgree(t *testing.T) {
 	suite.Integration(t)
-	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
+	for _, w := range slices.Concat(worlds, lifecycleWorlds, cleanerWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			count, runs := map[bool]uint64{}, 60*seedCount()
 			for seed := range runs {

@@ -26,8 +26,8 @@ type Contract struct {
 	NextOffsetCommits, LastReadCommits bool
 	// Uncompacted says that a topic whose records have keys is not compacted.
 	Uncompacted bool
-	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge, or under kafka the deletion of a topic,
-	// may apply: a number in the history's time unit, or a duration. Empty: DefaultDeletionDelay under iggy and kafka,
+	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge, or under kafka the deletion of a topic
+	// or the end of a transaction, may apply: a number in the history's time unit, or a duration. Empty: DefaultDeletionDelay under iggy and kafka,
 	// and no bound for the allowance accepted-purges.
 	MaxPurgeDelay string
 	// DeliveryLimit is the queue's limit under the allowance delivery-limit; nil selects
@@ -44,7 +44,6 @@ type Contract struct {
 	base     broker.Rules
 	deletion lifecycle.Behaviour
 	strict   bool            // it is the contract of docs/contract.md
-	limited  bool            // it defines the Limits that remove messages
 	needs    []Option        // the allowances that its broker always needs
 	allowed  map[string]bool // the other allowances in force, by name
 	// unboundedDelay lifts DefaultDeletionDelay from a purge.
@@ -108,14 +107,13 @@ var Contracts = named([]Contract{
 		Options: []Option{shortPolls, staleReads, redelivery, lagging, retention},
 		base:    broker.Rules{Kind: broker.Stream},
 		needs:   []Option{lagging},
-		limited: true,
 	},
 	{
 		id:      operation.Pulsar,
 		Systems: "Pulsar",
 		Says:    "each cursor moves to the end, and closed ledgers may be removed",
 		Options: []Option{shortPolls, redelivery, retention},
-		base:    broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true},
+		base:    broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true, LateLimits: true},
 	},
 	{
 		id:      operation.RabbitMQ,
@@ -134,7 +132,6 @@ var Contracts = named([]Contract{
 			WholeBatches: true, OrderedAppends: true,
 		},
 		deletion: lifecycle.Behaviour{Lags: true, AutoCreates: true},
-		limited:  true,
 	},
 	{
 		id:      operation.Iggy,
@@ -148,7 +145,7 @@ var Contracts = named([]Contract{
 		Systems:  "Redis and Valkey Streams",
 		Says:     "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
 		Options:  []Option{shortPolls, staleReads, redelivery, retention},
-		base:     broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true},
+		base:     broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true, LateLimits: true},
 		deletion: lifecycle.Behaviour{AutoCreates: true},
 	},
 })

@@ -83,5 +83,5 @@ func (c *Contract) Describe() string {
 
 // IsTimed reports whether a verdict depends on the times of a history, and not only on their order.
 func (c *Contract) IsTimed() bool {
-	return c.MaxPurgeDelay != "" || c.Limits.Age != "" || c.Limits.AckWait != ""
+	return c.MaxPurgeDelay != "" || c.Limits.Age != "" || c.Limits.AckWait != "" || c.Limits.TombstoneAge != ""
 }

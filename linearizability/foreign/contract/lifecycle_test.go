@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"purgelab/linearizability/history"
+	"purgelab/model"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -22,12 +23,17 @@ var lifecycleWorlds = []kept{
 	limited("kafka", history.Limits{Bytes: 12, MessageOverhead: 4}),
 	limited("kafka", history.Limits{Age: "12"}),
 	limited("kafka", history.Limits{PerSubject: 1}),
+	limited("continue", history.Limits{Messages: 2}),
+	{name: "restart", make: logWorldOf(model.Restart, false), limits: history.Limits{Messages: 1, Age: "20"}},
+	{name: "iggy", make: logWorldOf(model.Restart, false), limits: history.Limits{Bytes: 4}},
+	{name: "pulsar", make: func() world { return newStreamWorld(true) }, limits: history.Limits{Messages: 2}},
+	{name: "redis", make: newRedisWorld, limits: history.Limits{Messages: 2, Age: "20"}},
 }
 
 func limited(name string, l history.Limits) kept {
 	return kept{name: name, limits: l, make: func() world {
 		w := &limitedWorld{streamWorld: newStreamWorld(false), limits: l, stamps: map[op.Payload]int64{}, deleted: map[string]bool{}}
-		if name == "kafka" {
+		if name != "nats" {
 			w.exact, w.last = true, *operation.At(-1)
 		}
 		return w

@@ -42,7 +42,8 @@ func TestInvalidLimits(t *testing.T) {
 		`"semantics":"nats","limits":{"age":"5s"}`:                      "name it with --time-unit",
 		`"semantics":"nats","limits":{"message_overhead":5}`:            "need the limit bytes",
 		`"semantics":"kafka","limits":{"ack_wait":5}`:                   "kafka has no ack_wait",
-		`"semantics":"iggy","limits":{"age":5}`:                         "use --allow retention",
+		`"semantics":"kafka","limits":{"tombstone_age":5}`:              "needs the limit per_subject",
+		`"semantics":"rabbitmq","limits":{"age":5}`:                     "use --allow retention",
 		`"semantics":"nats","allow":["retention"],"limits":{"bytes":5}`: "use one or the other",
 	} {
 		_, err := declaring(fields)

@@ -87,7 +87,7 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 		err = errors.New("--delivery-limit needs --semantics rabbitmq --allow delivery-limit")
 	case c.MaxPurgeDelay == "":
 	case c.deletion.Lags:
-		_, err = c.deletionDeadline(h)
+		r.MarkerDeadline, err = c.deletionDeadline(h)
 	case !r.AcceptedPurges:
 		err = errors.New("--max-purge-delay needs --semantics iggy or kafka, or --allow accepted-purges")
 	default:
@@ -134,14 +134,19 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 		err = fmt.Errorf("%s has no limit on unacknowledged messages", c.Name)
 	case c.Limits.AckWait != "" && c.base.Kind != broker.Stream:
 		err = fmt.Errorf("%s has no ack_wait", c.Name)
-	case removes && !c.limited:
-		err = fmt.Errorf("only nats and kafka define those that remove messages; under %s, use --allow retention", c.Name)
+	case removes && c.base.Kind == broker.Queue:
+		err = fmt.Errorf("only a log has those that remove messages; under %s, use --allow retention", c.Name)
+	case c.Limits.TombstoneAge != "" && l.PerSubject == 0:
+		err = errors.New("tombstone_age needs the limit per_subject")
 	case removes && c.allows(retention):
 		err = errors.New("the allowance retention excuses every removal, so use one or the other")
 	case l.Bytes == 0 && l.PaddedTo+l.MessageOverhead+l.AppendOverhead > 0:
 		err = errors.New("padded_to and the overheads need the limit bytes")
 	case c.Limits.Age != "":
 		l.Aged, err = c.after(h, "age", c.Limits.Age)
+	}
+	if err == nil && c.Limits.TombstoneAge != "" {
+		l.TombstonesAged, err = c.after(h, "tombstone_age", c.Limits.TombstoneAge)
 	}
 	if err == nil && c.Limits.AckWait != "" {
 		l.AckDeadline, err = c.after(h, "ack_wait", c.Limits.AckWait)

@@ -144,12 +144,12 @@ func (c *Contract) knowsTimeUnit(h *History) bool {
 	return err == nil
 }
 
-// askCompaction asks whether a topic is compacted, if two of its records have one key.
+// askCompaction asks whether a topic is compacted, if the cleaner could remove one of its records.
 func (c *Contract) askCompaction(h *History) *question {
 	keys := map[string]int{}
 	repeatsKey := func(o *operation.Op) bool {
 		keys[o.Ask.Subject] += len(o.Ask.Payloads)
-		return o.Ask.Subject != "" && keys[o.Ask.Subject] > 1
+		return o.Ask.Subject != "" && (keys[o.Ask.Subject] > 1 || o.Ask.Tombstone || o.Ask.Transaction != "")
 	}
 	if c.id != operation.Kafka || !h.recordKeys || c.Uncompacted || c.Limits.PerSubject > 0 || c.allows(retention) || !h.has(repeatsKey) {
 		return nil

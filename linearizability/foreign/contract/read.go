@@ -103,9 +103,16 @@ func (h *History) TimeText(instant int64) string { return h.source.TimeText(inst
 
 // WriteWithTimes writes operations as JSON lines. Their call and return times are the timestamps
 // that the input history recorded, not the logical times that the checker uses.
+// It adds the limits that the history states for the topic of the first operation.
 func (h *History) WriteWithTimes(w io.Writer, ops []operation.Op) error {
-	return h.source.Write(w, ops)
+	if err := h.source.Write(w, ops); err != nil || len(ops) == 0 {
+		return err
+	}
+	return h.source.WriteLimits(w, h.RecordedPartition(ops[0].Partition))
 }
+
+// HasLimits reports whether the history states limits for the topic of a partition. They depend on its times.
+func (h *History) HasLimits(p op.Partition) bool { return h.source.HasLimits(h.RecordedPartition(p)) }
 
 // TimeUnit returns the unit that the history declares for its numeric times, or "".
 func (h *History) TimeUnit() string {

@@ -9,6 +9,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/lifecycle"
+	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -35,7 +36,7 @@ func (c *Contract) resolve(ctx context.Context, h *History, passOnly bool) (*His
 	}
 	out := *h
 	out.Foreign, out.resolved = c.withPollBounds(ops), true
-	lives, err := splitByAllowances(ctx, lifecycle.History{
+	lives, err := splitByRules(ctx, lifecycle.History{
 		Behaviour: c.deletion, Availability: h.Availability, Ops: out.Foreign, Rules: rules, Excerpt: h.Excerpt, TopicOf: h.source.TopicName,
 		Deadline: deadline, Promised: c.MaxPurgeDelay != "", PassOnly: passOnly,
 	})
@@ -53,18 +54,35 @@ func (c *Contract) resolve(ctx context.Context, h *History, passOnly bool) (*His
 	return &out, nil
 }
 
-// splitByAllowances is lifecycle.Split, with each topic under its own allowances.
-func splitByAllowances(ctx context.Context, h lifecycle.History) (map[op.Partition][]*lifecycle.Life, error) {
-	if !slices.ContainsFunc(h.Ops, func(o operation.Op) bool { return o.Under().Allow != "" }) {
-		return lifecycle.Split(ctx, &h)
+// splitByRules is lifecycle.Split, with each topic under its own allowances and the rules that its operations imply.
+func splitByRules(ctx context.Context, h lifecycle.History) (map[op.Partition][]*lifecycle.Life, error) {
+	if !slices.ContainsFunc(h.Ops, func(o operation.Op) bool { return o.ManagesTopic() }) {
+		return nil, nil
 	}
-	groups, all := map[string][]operation.Op{}, map[op.Partition][]*lifecycle.Life{}
+	byTopic := map[string]broker.Rules{}
+	for i := range h.Ops {
+		topic := h.TopicOf(h.Ops[i].Partition)
+		rules, known := byTopic[topic]
+		if !known {
+			rules = h.Rules.With(true, allowancesOf(&h.Ops[i])...)
+		}
+		byTopic[topic] = rules.ImpliedBy(h.Ops[i : i+1])
+	}
+	groups, rulesOf, all := map[string][]operation.Op{}, map[string]broker.Rules{}, map[op.Partition][]*lifecycle.Life{}
+	nameOf := map[string]string{}
 	for _, o := range h.Ops {
-		groups[o.Under().Allow] = append(groups[o.Under().Allow], o)
+		topic := h.TopicOf(o.Partition)
+		if rules := byTopic[topic]; nameOf[topic] == "" {
+			nameOf[topic] = fmt.Sprint(o.Under().Allow, rules.Holes, rules.Compacts())
+			rulesOf[nameOf[topic]] = rules
+		}
+		if o.F != operation.EndTransaction { // a coordinator answers it, whatever has become of the topic
+			groups[nameOf[topic]] = append(groups[nameOf[topic]], o)
+		}
 	}
-	for _, allow := range slices.Sorted(maps.Keys(groups)) {
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		some := h
-		some.Ops, some.Rules = groups[allow], h.Rules.With(true, allowancesOf(&groups[allow][0])...)
+		some.Ops, some.Rules = groups[name], rulesOf[name]
 		lives, err := lifecycle.Split(ctx, &some)
 		if err != nil {
 			return nil, err
@@ -116,11 +134,13 @@ func (c *Contract) withPollBounds(ops []operation.Op) []operation.Op {
 // separate replaces partitions by their lives. The first life keeps the number, and the others get the lowest free ones.
 func (h *History) separate(lives map[op.Partition][]*lifecycle.Life) {
 	var ops []operation.Op
-	used := map[op.Partition]bool{}
+	used, ends := map[op.Partition]bool{}, map[op.Partition][]operation.Op{}
 	for _, o := range h.Foreign {
 		used[o.Partition] = true
 		if lives[o.Partition] == nil {
 			ops = append(ops, o)
+		} else if o.F == operation.EndTransaction {
+			ends[o.Partition] = append(ends[o.Partition], o)
 		}
 	}
 	h.lives, h.lifeNames = map[op.Partition]*lifecycle.Life{}, map[op.Partition]string{}
@@ -134,6 +154,9 @@ func (h *History) separate(lives map[op.Partition][]*lifecycle.Life) {
 				}
 				number, used[free] = free, true
 				h.lifeNames[number] = fmt.Sprintf("%s#%d", h.PartitionName(p), n+1)
+			}
+			for len(ends[p]) > 0 && (life.Next == nil || ends[p][0].Call < life.Next.Call) {
+				life.Ops, ends[p] = append(life.Ops, ends[p][0]), ends[p][1:]
 			}
 			for _, o := range life.Ops {
 				o.Partition = number

@@ -46,7 +46,7 @@ func sequentialTable(script string) string {
 // TestRules runs the scripts in testdata. Each command of a script names a contract, and its arguments
 // are waived guarantees and settings. Each violation is printed with the input lines that it cites.
 func TestRules(t *testing.T) {
-	for _, file := range []string{"rules", "limits", "lifecycle", "redis", "gauges", "retries"} {
+	for _, file := range []string{"rules", "limits", "lifecycle", "redis", "gauges", "retries", "compaction"} {
 		runRules(t, filepath.Join("testdata", file))
 	}
 }

@@ -99,7 +99,7 @@ func (x *progress) getsNothing(o *operation.Op) bool {
 	if o.F != operation.Poll || !x.mustServe(o) {
 		return false
 	}
-	return !x.served(o) || o.Ask.Strategy == op.AtOffset && (o.Unread() || x.followsDeletion() && x.mayWithhold(o))
+	return !x.served(o) || o.Ask.Strategy == op.AtOffset && !o.Ask.ReadCommitted && (o.Unread() || x.followsDeletion() && x.mayWithhold(o))
 }
 
 func (x *progress) followsDeletion() bool { return x.life != nil && x.life.Previous != nil }

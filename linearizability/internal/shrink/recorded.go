@@ -109,7 +109,8 @@ func asGiven(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writ
 	}
 	return r, func(w io.Writer, small *HistoryResult) error {
 		d, write := c.Declaration(), foreign.Write
-		if d.Excerpt = string(max(small.excerpt, h.Excerpt)); c.IsTimed() {
+		d.Excerpt = string(max(small.excerpt, h.Excerpt))
+		if c.IsTimed() || h.HasLimits(small.Result.Partition) {
 			write, d.TimeUnit = h.WriteWithTimes, cmp.Or(d.TimeUnit, h.TimeUnit())
 		} else {
 			d.TimeUnit = "" // the file numbers its events

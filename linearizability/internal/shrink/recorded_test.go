@@ -72,3 +72,33 @@ c,14,15,Fetch,1,%[2]d,,%s,,
 		})
 	}
 }
+
+// Without the topic's compaction the first failure would be a lost append. Without the abort, which the history records
+// in another topic, the second one would be undecided.
+func TestMinimizedHistoryKeepsLimitsAndEnds(t *testing.T) {
+	const events = `{"process":"nemesis","type":"info","f":"contract","value":{"semantics":"kafka","time_unit":"ms"},"time":0}
+{"process":"nemesis","type":"info","f":"topic-limits","topic":"t","value":{"tombstone_ms":5},"time":0}
+{"process":0,"type":"invoke","f":"append","topic":"t","value":{"payloads":["v","x"],"on_wire":{"keys":["k","k"],"tombstones":[1]}},"time":10}
+{"process":0,"type":"ok","f":"append","topic":"t","value":{"position":0},"time":11}
+{"process":0,"type":"invoke","f":"append","topic":"t","value":{"payloads":["a"],"subject":"j","transactional_id":"x"},"time":12}
+{"process":0,"type":"ok","f":"append","topic":"t","value":{"position":2},"time":13}
+{"process":0,"type":"invoke","f":"EndTxn","topic":"u","value":{"transactional_id":"x","committed":false},"time":14}
+{"process":0,"type":"ok","f":"EndTxn","topic":"u","time":15}
+{"process":1,"type":"invoke","f":"Fetch","topic":"t","value":{"at":0,"isolation_level":1},"time":30}
+{"process":1,"type":"ok","f":"Fetch","topic":"t","value":{"records":[%s],"resume_at":4},"time":31}
+`
+	for record, class := range map[string]string{`{"p":"v","at":0}`: "deleted key returned", `{"p":"a","at":2}`: "its transaction was aborted"} {
+		h, err := contract.LoadStream("history", strings.NewReader(fmt.Sprintf(events, record)))
+		require.NoError(t, err)
+		c, err := contract.Declared(h.Declared)
+		require.NoError(t, err)
+		recorded, write := Of(&c, h)
+		small, err := History(t.Context(), recorded, HistoryOptions{Jobs: 1})
+		require.NoError(t, err)
+		var minimized bytes.Buffer
+		require.NoError(t, write(&minimized, small))
+		report, err := contract.Check(t.Context(), &minimized, "kafka")
+		require.NoError(t, err)
+		require.Contains(t, report.Total.Reason, class)
+	}
+}

@@ -38,7 +38,7 @@ func (p *Partition) Evidence(order *search.Order, allowances []broker.Allowance)
 // EvidenceAndEntries does the work of Evidence and, if visit is not nil, of Entries. It executes the
 // linearization only once.
 func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []broker.Allowance, visit func(broker.Entry)) Evidence {
-	var e Evidence
+	e := Evidence{Expiries: p.Cleanings}
 	for _, m := range p.Messages {
 		if len(m.Readers) > 0 {
 			e.Messages++

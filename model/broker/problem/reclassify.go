@@ -179,6 +179,8 @@ func (p *Partition) PromiseOf(v *broker.Violation) string {
 		return "an acknowledged message stays ready until it is delivered or removed"
 	case c == broker.LostAppend && p.Retention:
 		return "an acknowledged message stays readable until a request removes it, or retention removes it with all older ones"
+	case c == broker.LostAppend && p.Kind == broker.Log && p.Compacts():
+		return "an acknowledged message stays readable until a request or a limit removes it; compaction removes only one that is superseded, aborted or an expired tombstone"
 	case c == broker.LostAppend && p.Limits.IsSet():
 		return "an acknowledged message stays readable until a request or a limit of the topic removes it"
 	case c == broker.PurgedReturned && p.Cursors:

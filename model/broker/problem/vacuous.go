@@ -36,6 +36,9 @@ func (p *Partition) Blank() string {
 	if m := p.missedWithoutPosition(); m != nil {
 		return fmt.Sprintf("a poll by offset returned nothing, and may have missed %s; an append's reply needs the field position", m)
 	}
+	if m := p.heldUp(); m != nil && !p.MayLackReads {
+		return fmt.Sprintf("read_committed never got %s, and only a transaction that may not have closed explains that; record a settled event, and poll after it", m)
+	}
 	mayBeGet := func(o *operation.Op) bool {
 		return p.Kind == broker.Stream && !p.Cursors && !p.Opaque && o.Ask.Strategy == op.AtOffset && o.Ask.Max == nil && request.IsEmptyPoll(o)
 	}

@@ -15,7 +15,7 @@ import (
 // An empty poll is often valid whatever the broker holds: an allowance may excuse it, or the history may lack the
 // positions that would contradict it. This file finds the messages that a broker could have lost behind such polls.
 
-// retained returns the acknowledged messages that no request may have removed.
+// retained returns the acknowledged messages that no request, abort or compaction may have removed.
 func (p *Partition) retained() []*machine.Message {
 	if p.retainedMessages != nil {
 		return p.retainedMessages
@@ -32,7 +32,7 @@ func (p *Partition) retained() []*machine.Message {
 		if m.AppendedBy == machine.NoOp || !request.Granted(&p.Ops[m.AppendedBy]) || m.Shared || m.Recurs || p.RollsBack || m.Stored < p.RemovedBefore || delivered[m] {
 			continue
 		}
-		removed := false
+		removed := m.MayBeAborted() || p.Kind == broker.Log && p.mayBeCompacted(m)
 		for n := len(removals) - 1; n >= 0 && !removed; n-- {
 			removed = removals[n] != m.AppendedBy && p.mayRemove(&p.Ops[removals[n]], m)
 		}
@@ -41,6 +41,37 @@ func (p *Partition) retained() []*machine.Message {
 		}
 	}
 	return p.retainedMessages
+}
+
+func (p *Partition) mayBeCompacted(m *machine.Message) bool {
+	const end = operation.Never - 1
+	expires := m.Tombstone && p.TombstonesExpire(&p.Ops[m.AppendedBy]) <= end || m.Subject == "" && p.Limits.StatedCompaction
+	return expires && p.MayBeCleaned(m, end) || p.MayBeSuperseded(m, end)
+}
+
+// heldUp returns a message that the last read_committed poll to reach the end did not get, although the transactions
+// before it had ended, or nil. Only a marker that is still on its way explains that.
+func (p *Partition) heldUp() *machine.Message {
+	polls := p.EffectiveByCall(func(o *operation.Op) bool {
+		return o.Ask.ReadCommitted && o.F == operation.Poll && request.Granted(o) && p.Exhausts(o)
+	})
+	if len(polls) == 0 {
+		return nil
+	}
+	poll, open := &p.Ops[polls[len(polls)-1]], int64(offsets.Infinite)
+	for _, t := range p.Transactions {
+		if end := t.Acknowledgement(); t.Began > 0 && poll.Call <= t.Closed && (end == nil || end.Return >= poll.Call) {
+			open = min(open, t.Lowest)
+		}
+	}
+	from := max(p.OpenFrom(poll), offsets.Of(poll.Ask.At))
+	for _, m := range p.retained() {
+		got := slices.ContainsFunc(m.Readers, func(i int32) bool { return p.Ops[i].Ask.ReadCommitted })
+		if from <= m.At && m.At < open && m.Stored < poll.Call && !got {
+			return m
+		}
+	}
+	return nil
 }
 
 // mayRemove reports whether a removal can have selected m. A late purge could explain the loss of any message
@@ -90,7 +121,8 @@ func (p *Partition) AwaitedBy(poll *operation.Op) (awaited []Awaited) {
 		}
 		poll = &p.Ops[i]
 	}
-	asked := slices.DeleteFunc(slices.Clone(p.retained()), func(m *machine.Message) bool { return !p.asksFor(poll, m) })
+	open := p.OpenFrom(poll)
+	asked := slices.DeleteFunc(slices.Clone(p.retained()), func(m *machine.Message) bool { return !p.asksFor(poll, m) || m.At >= open })
 	slices.SortStableFunc(asked, func(a, b *machine.Message) int { return cmp.Compare(a.At, b.At) })
 	for _, m := range asked {
 		a := Awaited{Payload: m.Payload, HasPosition: m.At != offsets.Unknown, Stored: m.Stored}

@@ -274,7 +274,7 @@ func (x *logStep) blindPoll() bool {
 	}
 	last := offsets.Span{Lo: x.lastOf(from.Lo, wanted), Hi: x.lastOf(from.Hi, wanted)}
 	switch {
-	case x.model.Compacts():
+	case x.model.Compacts() || x.Ask.ReadCommitted:
 		last = offsets.Span{Lo: from.Lo, Hi: x.end - 1}
 	case x.model.SplitAutoCommit:
 		last.Lo = absent // the commit may not have been applied yet

@@ -18,7 +18,7 @@ func (m *Model) neededEnd(i int32) offsets.Span {
 	o := &m.Ops[i]
 	at, asked := offsets.Of(o.Answer.Position), offsets.Of(o.Ask.At)
 	pinned := offsets.Exactly
-	if m.Stale(o) {
+	if m.Stale(o) || o.Ask.ReadCommitted && o.F == operation.ListOffsets {
 		pinned = offsets.AtLeast
 	}
 	switch {
@@ -35,7 +35,7 @@ func (m *Model) neededEnd(i int32) offsets.Span {
 		return offsets.AtLeast(int64(*o.Answer.Count))
 	case o.F == operation.Poll && len(m.MessagesOf[i]) > 0:
 		last := m.RecordOffset(o, len(m.MessagesOf[i])-1)
-		if newest := o.Ask.Strategy == op.Last && m.concrete && !m.ShortPolls && !m.Stale(o); last != offsets.Unknown && (m.Exhausts(o) || newest) && !m.Holes {
+		if newest := o.Ask.Strategy == op.Last && m.concrete && !m.ShortPolls && !m.Stale(o); last != offsets.Unknown && (m.Exhausts(o) || newest) && !m.HasGaps() && !o.Ask.ReadCommitted {
 			return offsets.Exactly(last + 1)
 		}
 		return offsets.AtLeast(max(last+1, 0))
@@ -101,7 +101,7 @@ func (m *Model) neededStart(i int32) offsets.Span {
 // append of unknown outcome whose messages no poll read, and B does not depend on the log being
 // longer. B must not depend on that indirectly either, through another request of unknown outcome.
 func (m *Model) CanWait(s search.State, optional, required int32) bool {
-	if m.endMatters || m.Compacts() || !m.Steps[optional].Is(search.Forced) {
+	if m.endMatters || m.Compacts() || m.limitsDependOnState() || len(m.Transactions) > 0 || !m.Steps[optional].Is(search.Forced) {
 		return false
 	}
 	i := m.Steps[required].Op

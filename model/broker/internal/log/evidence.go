@@ -24,7 +24,10 @@ func (m *Model) InitialEnd(s search.State) (operation.Position, bool) {
 // Expired implements machine.Model.
 func (m *Model) Expired(before, after search.State) bool {
 	s, next := before.(*logState), after.(*logState)
-	return next.start.Lo > s.start.Lo && next.start.Lo <= s.expirable || len(next.entries) < len(s.entries)
+	if !m.monotone {
+		return next.start.Lo > s.start.Hi || len(next.entries) < len(s.entries)
+	}
+	return next.start.Lo > s.start.Lo && next.start.Lo <= s.expirable // History.Cleanings counts compaction
 }
 
 // Floating implements machine.Model.

@@ -21,6 +21,8 @@ func (x *logStep) listOffsets() bool {
 		return x.Reject(broker.WrongRefusal, machine.By(), "the reply holds no %s offset", x.Ask.Which)
 	case at == offsets.Unknown:
 		return true
+	case x.Ask.Which == op.LatestOffset && x.Ask.ReadCommitted:
+		return x.stableOffsetIs(at)
 	case x.Ask.Which == op.LatestOffset:
 		return x.endIs(at)
 	case x.Ask.Which == op.EarliestOffset:
@@ -81,6 +83,9 @@ func (x *logStep) poll() bool {
 		return x.belowStart(e.Message, e.Offset)
 	}
 	if !x.beginsIn(offsets.Span{Lo: x.lowestEquivalent(e.Offset), Hi: e.Offset}) {
+		return false
+	}
+	if !x.resumesRightly(last + 1) {
 		return false
 	}
 	// The end comes last, because a concurrent append may be the only reason why it does not fit.
@@ -212,7 +217,7 @@ func (x *logStep) emptyPoll() bool {
 	case !x.model.AwaitsReplication:
 		x.reaches(at)
 	}
-	return x.beginsIn(offsets.Span{Lo: x.lowestEquivalent(at), Hi: at})
+	return x.beginsIn(offsets.Span{Lo: x.lowestEquivalent(at), Hi: at}) && x.resumesRightly(at)
 }
 
 // highestReadable is the highest offset at which a poll is not refused.

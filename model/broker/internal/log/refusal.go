@@ -112,7 +112,7 @@ func (m *Model) checkReplies() {
 		if !o.HasAnswer() {
 			continue
 		}
-		if o.Answer.Code == op.Gone && !m.Retention && !m.sequenced(o) && !removals.Overlaps(o) {
+		if o.Answer.Code == op.Gone && !m.RemovesByItself() && !m.sequenced(o) && !removals.Overlaps(o) {
 			m.Report(broker.WrongRefusal, i, machine.By(), "the reply is gone, but no purge or delete-records can have removed the range")
 		}
 		if m.Complete && !m.wellFormed(o) {

@@ -193,5 +193,5 @@ func (x *logStep) repeats(s session) bool {
 		return fits
 	}
 	readable := s.before.era == x.era && s.before.generation == x.generation && at.Offset >= x.start.Lo
-	return readable == (x.Answer.Code == op.OK) || x.model.Retention
+	return readable == (x.Answer.Code == op.OK) || x.model.RemovesByItself()
 }

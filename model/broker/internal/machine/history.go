@@ -39,6 +39,11 @@ type History struct {
 	OrdersIntents bool
 	messages
 	Expiry offsets.HighWater // see expiries
+	// Transactions are sorted by their first offset if the history has a read_committed read.
+	Transactions []*Transaction
+	subjects     map[string]subjectIndex // nil unless a log is compacted, and its offsets never fall
+	// Cleanings counts the polls of such a log that are the first to lack some message.
+	Cleanings int
 	// Creation is the deletion or the re-creation after which the partition begins empty, or NoOp.
 	Creation int32
 
@@ -52,6 +57,7 @@ type History struct {
 
 // NewHistory indexes the operations of one partition, and applies the rules that need no model. It does not change ops.
 func NewHistory(rules broker.Rules, ops []operation.Op) *History {
+	rules = rules.ImpliedBy(ops)
 	if rules.WholeBatches {
 		ops = broker.WithoutBatchHeads(ops)
 	}
@@ -80,6 +86,10 @@ func NewHistory(rules broker.Rules, ops []operation.Op) *History {
 	p.checkConsumers()
 	p.checkSupported()
 	p.Expiry = p.expiries()
+	p.indexTransactions()
+	p.checkIsolation()
+	p.indexSubjects()
+	p.checkCompaction()
 	return p
 }
 
@@ -114,6 +124,8 @@ func (p *History) checkSupported() {
 		return o.F == operation.Append && request.Granted(o) && o.Answer.Position == nil
 	}):
 		p.Unsupported = "limits need the position of every acknowledged append"
+	case p.LateLimits && p.Compacts() && p.Any(func(o *operation.Op) bool { return o.Answer.Count != nil }):
+		p.Unsupported = "a count cannot be checked while compaction may be late"
 	case p.Placed:
 	case p.Creation != NoOp && p.Any(func(o *operation.Op) bool {
 		return o != &p.Ops[p.Creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || request.Answered(o) && o.Process >= 0 && o.Call < p.Ops[p.Creation].Return)

@@ -25,7 +25,10 @@ type Message struct {
 	// Shared says that several appends have this payload, so reads do not identify it.
 	Shared bool
 	// Recurs says that a poll may have read another copy of it.
-	Recurs bool
+	Recurs    bool
+	Tombstone bool
+	// Transaction is nil for a message outside any.
+	Transaction *Transaction
 
 	At, Timestamp       int64 // position and timestamp; each may be unknown
 	PlacedBy, StampedBy int32 // the operations that show at and timestamp
@@ -49,7 +52,7 @@ func (m *Message) Identified() bool {
 // no reply mentions are hashed by subject and size alone, so that the checker can merge states that
 // differ only in their order.
 func (m *Message) identity() uint64 {
-	if m.Identified() {
+	if m.Identified() || m.Tombstone || m.Transaction != nil {
 		return m.ID
 	}
 	return xxhash.Sum64String(m.Subject) + uint64(m.Size)
@@ -155,7 +158,7 @@ func (p *History) indexAppend(i int32, byPayload map[op.Payload]*Message) {
 	p.MessagesOf[i] = p.newList(len(o.Ask.Payloads))
 	for k, payload := range o.Ask.Payloads {
 		m := p.newMessage(payload, i)
-		m.Subject, m.Stored, p.MessagesOf[i][k] = o.Ask.Subject, o.Return, m
+		m.Subject, m.Tombstone, m.Stored, p.MessagesOf[i][k] = o.SubjectOf(k), o.IsTombstone(k), o.Return, m
 		if k == 0 {
 			m.Size += p.Limits.AppendOverhead
 		}
@@ -426,7 +429,7 @@ func (p *History) Base(i int32) int64 {
 //
 // An append that got no reply and was never read only uses up offsets, so such appends of equal size
 // are interchangeable. They are not needed if the broker may skip offsets anyway. With Rules.Opaque
-// they are always needed, because a purge may count their messages as removed.
+// they are always needed, because a purge may count their messages as removed. So they are if they can displace others.
 func (p *History) AppendStep(i int32, classSuffix func(*operation.Op) string) (s search.Step, needed bool) {
 	s = p.NewStep(i)
 	if !s.Is(search.Optional) {
@@ -435,11 +438,15 @@ func (p *History) AppendStep(i int32, classSuffix func(*operation.Op) string) (s
 	if s.Flags |= search.Forced; slices.ContainsFunc(p.MessagesOf[i], (*Message).Identified) {
 		return s, true
 	}
+	displaces := p.Kind == broker.Log && p.Compacts() || p.LateLimits && p.Limits.BySize()
+	if o := &p.Ops[i]; displaces && (o.Ask.Wire != nil || o.Ask.Tombstone || o.Transaction != nil) {
+		return s, true
+	}
 	s.Class = p.ClassOf(operation.Append, len(p.MessagesOf[i]), p.Ops[i].Ask.Subject, classSuffix(&p.Ops[i]))
 	for _, m := range p.MessagesOf[i] {
 		if m.Size > 0 {
 			s.Class = p.ClassOf("size", s.Class, m.Size)
 		}
 	}
-	return s, !p.Holes || p.Opaque
+	return s, !p.Holes || p.Opaque || displaces
 }

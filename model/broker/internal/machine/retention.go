@@ -18,12 +18,13 @@ type Volume struct{ messages, bytes int64 }
 func (v Volume) Plus(w Volume) Volume  { return Volume{v.messages + w.messages, v.bytes + w.bytes} }
 func (v Volume) minus(w Volume) Volume { return Volume{v.messages - w.messages, v.bytes - w.bytes} }
 
-func (v Volume) reaches(l *broker.Limits) bool {
+// Reaches reports whether v is at or above a limit on the number or the size of messages.
+func (v Volume) Reaches(l *broker.Limits) bool {
 	return l.Messages > 0 && v.messages >= l.Messages || l.Bytes > 0 && v.bytes >= l.Bytes
 }
 
 // Exceeds reports whether v is above a limit on the number or the size of messages.
-func (v Volume) Exceeds(l *broker.Limits) bool { return v.minus(Volume{1, 1}).reaches(l) }
+func (v Volume) Exceeds(l *broker.Limits) bool { return v.minus(Volume{1, 1}).Reaches(l) }
 
 // VolumeOf measures one message.
 func VolumeOf(m *Message) Volume { return Volume{1, m.Size} }
@@ -33,7 +34,7 @@ func VolumeOf(m *Message) Volume { return Volume{1, m.Size} }
 // may expire as early as the message before it. A message whose append is not in the history may
 // expire at any time.
 func (p *History) expiries() (list offsets.HighWater) {
-	if p.Limits.Aged == nil && !p.Limits.Stated && (p.Kind != broker.Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) {
+	if p.Limits.Aged == nil && !p.Limits.Stated && (p.Kind != broker.Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) || p.ReusesOffsets() {
 		return nil
 	}
 	due, later := p.displacements(), int64(search.Forever)
@@ -80,7 +81,7 @@ func (p *History) displacements() []int64 {
 	// filled returns the call time of the append with which the messages after placed[n], plus
 	// others, reach a size limit.
 	filled := func(n int, others Volume) int64 {
-		k := n + sort.Search(len(through)-n, func(k int) bool { return through[n+k].minus(through[n]).Plus(others).reaches(&p.Limits) })
+		k := n + sort.Search(len(through)-n, func(k int) bool { return through[n+k].minus(through[n]).Plus(others).Reaches(&p.Limits) })
 		switch {
 		case k == len(through):
 			return search.Forever

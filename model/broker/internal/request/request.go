@@ -38,7 +38,11 @@ func IsBlind(o *operation.Op) bool {
 }
 
 // IsShort reports whether a poll returned fewer messages than it asked for. Every poll asks for at least one.
+// An empty reply that moves its reader on does not count, because it has only passed batches without a message.
 func IsShort(o *operation.Op) bool {
+	if a := &o.Answer; len(a.Records) == 0 && a.ResumeAt != nil && o.Ask.Strategy == op.AtOffset && *a.ResumeAt > offsets.Of(o.Ask.At) {
+		return false
+	}
 	if o.Ask.Max == nil {
 		return IsEmptyPoll(o)
 	}

@@ -13,14 +13,15 @@ import (
 
 // An append to a stream with size limits has two steps. The first stores the message; from then on,
 // the messages over the limit may be removed. The second removes any of them that remain. An append
-// of unknown outcome has one step that does both.
+// of unknown outcome has one step that does both. With Rules.LateLimits there is no second step, and a
+// message may go only once the newer ones reach the limit.
 
 func (m *Model) addAppend(s search.Step) {
 	stored := m.Push(s, machine.Part{})
 	if m.Ops[s.Op].Ask.Rollup != operation.NoRollup {
 		m.addRollup(s.Op, stored)
 	}
-	if m.Limits.BySize() && !s.Is(search.Optional) {
+	if m.Limits.BySize() && !m.LateLimits && !s.Is(search.Optional) {
 		s = m.NewStep(s.Op)
 		s.After, s.Flags = stored, search.Observes // each append has its own removal step
 		m.Push(s, machine.Part{Phase: machine.Secondary})
@@ -35,9 +36,13 @@ func (x *streamStep) excess(superseded []machine.Entry) int64 {
 	for _, e := range slices.Backward(x.live) {
 		if len(superseded) > 0 && superseded[0] == e {
 			superseded = superseded[1:]
-		} else if newer = newer.Plus(machine.VolumeOf(e.Message)); newer.Exceeds(&x.model.Limits) {
+			continue
+		}
+		with := newer.Plus(machine.VolumeOf(e.Message))
+		if x.model.LateLimits && newer.Reaches(&x.model.Limits) || !x.model.LateLimits && with.Exceeds(&x.model.Limits) {
 			return e.Offset + 1
 		}
+		newer = with
 	}
 	return 0
 }
@@ -47,7 +52,7 @@ func (x *streamStep) exceedLimits() {
 	if !x.model.Limits.BySize() {
 		return
 	}
-	if x.model.Deadline(x.Index) == search.Forever {
+	if x.model.Deadline(x.Index) == search.Forever && !x.model.LateLimits {
 		x.enforceLimits()
 	} else {
 		x.expirable = max(x.expirable, x.excess(x.model.Superseded(x.live)))

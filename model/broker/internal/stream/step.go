@@ -215,6 +215,10 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 			from = e.Offset + 1
 			continue
 		}
+		if x.model.LateLimits && slices.Contains(x.model.Superseded(x.live), e) {
+			x.remove(e.Offset+1, e.Subject)
+			continue
+		}
 		// Pulsar trims no ledger that an existing subscription still needs.
 		if x.mayExpire(e) && (x.model.Retention || !x.model.Cursors || !consumer || x.cursor.next == offsets.Unknown) {
 			x.expire(e)
