@@ -2,12 +2,23 @@
 // specification, and reads and writes them in the Informal Trace Format (ITF). docs/vector-format.md says
 // how a driver runs them, and spec/vectors/Vectors.tla defines moves and situations.
 //
-// A case of version 1 lists the views that our own design allows. A case of version 2 lists every
-// outcome that some log may show, with the guarantees that it gives up.
+// A case lists every outcome that some log may show, with the guarantees that it gives up.
 //
 // TLC prints the graph of all situations (graph.go). This package chooses paths that cover it
 // (plan.go), and TLC follows them (generate.go). Every expected value therefore comes from the
 // specification.
+//
+// # Version 1
+//
+// A case of version 1 allows only the behaviour of purgelab's own design, and has no I/O errors,
+// replies or re-creations. Its steps differ as follows:
+//
+//   - A step has only "allowed", a list of views. A view also has "generation" and "applied", the number of
+//     the last applied op. Ops have no "incarnation".
+//   - After "recover", "allowed" has the view of each op from the last checkpoint, install or completed
+//     removal on. "replay" applies the journal's ops above "applied".
+//   - The actions "crashDuringApply" and "crashDuringInstall" begin their step, and crash at any point that
+//     the driver chooses. There is no "send".
 package vectors
 
 // The names of the suites.
