@@ -78,7 +78,7 @@ Exit codes: 0 pass, 1 the history is not linearizable, 2 undecided, 3 bad usage.
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.DurationVar(&f.Patience, "settle-timeout", 10*time.Second, "how long the final read may make no progress, and a removal may wait for the read before it")
 	fs.DurationVar(&f.MaxDeletionDelay, "max-purge-delay", 0,
-		"how long a broker may serve a deleted topic (default "+contract.DefaultDeletionDelay+", and no bound if a broker may have been cut off)")
+		"how long a broker may serve a deleted topic, or keep an ended transaction open (default "+contract.DefaultDeletionDelay+"; a deletion has no bound if a broker may have been cut off)")
 	fs.DurationVar(&f.timeout, "timeout", 2*time.Minute, "time limit per partition of the check (0 leaves only the limit on search steps)")
 	f.junit.add(cmd)
 	return cmd

@@ -156,9 +156,8 @@ func (r *Reader) compactionAfter(call int64, periods []limitsPeriod, tick time.D
 		}
 		c = cmp.Or(c, &operation.Compaction{From: operation.Never, TombstonesExpire: operation.Never})
 		c.From = min(c.From, max(call, p.from))
-		if due := max(r.millisAfter(call, p.tombstoneMillis, tick), call, p.from); due <= p.through {
-			c.TombstonesExpire = min(c.TombstonesExpire, due)
-		}
+		// A tombstone keeps the time that the cleaner has given it, even if the period has ended by then.
+		c.TombstonesExpire = min(c.TombstonesExpire, max(r.millisAfter(call, p.tombstoneMillis, tick), p.from))
 	}
 	return c
 }

@@ -126,7 +126,7 @@ func (r *Reader) applyNemesis(ops []operation.Op) error {
 	return nil
 }
 
-var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "time_unit", "excerpt", "recorded"}
+var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "max_marker_delay", "delivery_limit", "limits", "time_unit", "excerpt", "recorded"}
 
 // declare reads the event in which a history declares its contract. It refuses unknown fields,
 // because ignoring one could change the verdict.
@@ -148,6 +148,8 @@ func (r *Reader) declare(v *form.Value) error {
 			err = fields.Text(x, &d.Commits)
 		case name == "max_purge_delay":
 			err = fields.Text(x, &d.MaxPurgeDelay)
+		case name == "max_marker_delay":
+			err = fields.Text(x, &d.MaxMarkerDelay)
 		case name == "time_unit":
 			_, err = fields.OneOf(name, x, TimeUnits)
 			d.TimeUnit = strings.ToLower(strings.Clone(x.Text))

@@ -8,7 +8,7 @@ import (
 )
 
 // Declaration is a history file's own statement of the broker semantics and guarantees against
-// which to check it. Every field except Excerpt and Recorded corresponds to the flag of purgelab check with the
+// which to check it. Every field except Excerpt, Recorded and MaxMarkerDelay corresponds to the flag of purgelab check with the
 // same name.
 type Declaration struct {
 	Semantics     string   `json:"semantics"`
@@ -17,6 +17,8 @@ type Declaration struct {
 	MaxPurgeDelay string   `json:"max_purge_delay,omitempty"`
 	DeliveryLimit *uint32  `json:"delivery_limit,omitempty"`
 	Limits        Limits   `json:"limits,omitzero"`
+	// MaxMarkerDelay bounds how long a transaction stays open after its end is acknowledged. It defaults to MaxPurgeDelay.
+	MaxMarkerDelay string `json:"max_marker_delay,omitempty"`
 	// TimeUnit is the unit of the file's numeric times: ns, us, ms or s. It is empty if that is unknown.
 	TimeUnit string `json:"time_unit,omitempty"`
 	// Excerpt is "contiguous" or "sparse" if the file holds only some operations of a history.

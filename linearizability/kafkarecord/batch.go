@@ -20,8 +20,9 @@ const (
 	codecBits, appendTimeBit, transactionalBit, controlBit = 0x07, 0x08, 0x10, 0x20
 )
 
-// maxBatchRecords limits the records of one batch, so that its line stays within the limits of a history.
-const maxBatchRecords = 500_000
+// maxBatchRecords limits the records of one batch, so that its line stays within the limits of a history. That of a
+// Produce with keys has more values for each.
+const maxBatchRecords, maxKeyedRecords = 500_000, 240_000
 
 var (
 	castagnoli      = crc32.MakeTable(crc32.Castagnoli)
@@ -34,6 +35,9 @@ type record struct {
 	offset, timestamp int64
 	// digest covers the key, the value and the headers.
 	digest uint64
+	// key is a digest of the key, or 0 if there is none. tombstone is set if there is a key, and no value.
+	key       uint64
+	tombstone bool
 	// appendTime is set if the broker has replaced the producer's timestamp.
 	appendTime bool
 	// batchSize is the number of records in the batch that it begins, or 0.
@@ -66,13 +70,15 @@ func appendHex(b []byte, n uint64, digits int) []byte {
 
 // batches is the content of one partition in a Produce, or in the reply to a Fetch.
 type batches struct {
-	// records lacks the control records.
+	// records lacks the control records, and those that the filter drops.
 	records []record
 	// next is the offset after the last whole batch, or 0.
 	next int64
 	// truncated is set if a part of a batch follows.
 	truncated     bool
 	transactional bool
+	// keyed is set if some record has a key.
+	keyed bool
 	// bytes is the size of the whole batches, and plainBytes that without compression.
 	bytes, plainBytes int64
 	// These are from the first batch.
@@ -81,7 +87,7 @@ type batches struct {
 	sequence int32
 }
 
-func (r *Recorder) decodeBatches(src []byte) (batches, error) {
+func (r *Recorder) decodeBatches(src []byte, aborted abortFilter) (batches, error) {
 	all := batches{producer: -1}
 	for first := true; len(src) > magicAt; first = false {
 		size := afterLength + int64(binary.BigEndian.Uint32(src[lengthAt:]))
@@ -100,7 +106,7 @@ func (r *Recorder) decodeBatches(src []byte) (batches, error) {
 		if first {
 			all.producer, all.epoch, all.sequence = batch.ProducerID, batch.ProducerEpoch, batch.FirstSequence
 		}
-		if err := all.add(&batch, r.decompressor); err != nil {
+		if err := all.add(&batch, aborted.drops(&batch), r.decompressor); err != nil {
 			return all, err
 		}
 		src, all.bytes, all.plainBytes = src[size:], all.bytes+size, all.plainBytes+size-int64(len(batch.Records))
@@ -121,11 +127,11 @@ func offsetAfter(src []byte) (next int64) {
 	return next
 }
 
-func (all *batches) add(batch *kmsg.RecordBatch, decompressor kgo.Decompressor) error {
+func (all *batches) add(batch *kmsg.RecordBatch, aborted bool, decompressor kgo.Decompressor) error {
 	all.next = batch.FirstOffset + int64(batch.LastOffsetDelta) + 1
 	all.transactional = all.transactional || batch.Attributes&(transactionalBit|controlBit) != 0
 	switch {
-	case batch.Attributes&controlBit != 0, batch.NumRecords == 0:
+	case batch.Attributes&controlBit != 0, batch.NumRecords == 0, aborted:
 		return nil
 	case batch.NumRecords > maxBatchRecords:
 		return fmt.Errorf("a batch exceeds the limit of %d records", maxBatchRecords)
@@ -152,6 +158,9 @@ func (all *batches) add(batch *kmsg.RecordBatch, decompressor kgo.Decompressor) 
 			r.batchSize = batch.NumRecords
 		}
 		r.digest = xxhash.Sum64(fields.Src)
+		if key := fields.VarintBytes(); key != nil {
+			r.key, r.tombstone, all.keyed = max(xxhash.Sum64(key), 1), fields.Varint() < 0, true
+		}
 		all.records = append(all.records, r)
 	}
 	return nil

@@ -164,11 +164,9 @@ func weakAcks(acks kgo.Acks) []kgo.Opt {
 type clientCase struct {
 	name string
 	run  workload
-	// undecided names what the verdict depends on, if that is not checked.
-	undecided string
 	// mayNeedHoles is set if the timing decides whether the recording needs that allowance.
-	mayNeedHoles       bool
-	sampled, onlyKafka bool
+	mayNeedHoles, needsHoles bool
+	sampled, onlyKafka       bool
 }
 
 var clientCases = []clientCase{
@@ -180,7 +178,7 @@ var clientCases = []clientCase{
 	{name: "versions-of-2.1", run: franzGo(kgo.MaxVersions(kversion.V2_1_0()), kgo.ProducerBatchCompression(kgo.GzipCompression()))},
 	{name: "acks-1", run: franzGo(weakAcks(kgo.LeaderAck())...), mayNeedHoles: true},
 	{name: "acks-0", run: franzGo(weakAcks(kgo.NoAck())...), mayNeedHoles: true, sampled: true},
-	{name: "transactions", run: transactions, undecided: "transactions", sampled: true, onlyKafka: true},
+	{name: "transactions", run: transactions, needsHoles: true, sampled: true, onlyKafka: true},
 }
 
 func recordClients(t *testing.T, nodes []*node, isKafka bool) {
@@ -192,13 +190,8 @@ func recordClients(t *testing.T, nodes []*node, isKafka bool) {
 			r := start(t, realPatience, nodes[0].address)
 			c.run(t, r.Address(), c.name, len(nodes))
 			o := finish(t, r)
-			if c.undecided != "" {
-				o.requireUndecided(t, c.undecided)
-				require.Equal(t, o.Account.Records.Acknowledged, o.Account.Records.ReadBack+o.Account.Records.Removed)
-				return
-			}
 			var allow []string
-			if c.mayNeedHoles && (o.omits("acks=0") || o.omits("expect no reply")) {
+			if c.needsHoles || c.mayNeedHoles && (o.omits("acks=0") || o.omits("expect no reply")) {
 				allow = append(allow, "holes")
 			}
 			if len(nodes) > 1 && slices.Contains(o.allow, "undone-cuts") { // a new topic has new leaders

@@ -35,10 +35,15 @@ type cluster struct {
 	// brokers is the highest number of brokers that a reply has listed, and someBroker the ID of one.
 	brokers    int
 	someBroker int32
-	// lostBroker is set if a reply has listed fewer.
-	lostBroker bool
-	// transactions holds the commits that await an EndTxn, by transactional ID.
-	transactions map[string]*transaction
+	// lostBroker is set if a reply has listed fewer, and missesBroker if the last one has.
+	lostBroker, missesBroker bool
+	// disturbedAt is the last time at which a broker was seen to go, or a leader to change, or 0.
+	disturbedAt int64
+	// replicas numbers the brokers that have served a Fetch.
+	replicas map[string]int
+	// transactions holds the open ones. usedTransactions is set once a topic may have a marker.
+	transactions     map[producerEpoch]*transaction
+	usedTransactions bool
 	// lastLoss is the last way in which a broker has refused or ended a connection, or nil.
 	lastLoss error
 	// changedLeader is set if the leader of any partition has changed.
@@ -51,9 +56,9 @@ type cluster struct {
 
 func newCluster() cluster {
 	return cluster{
-		topics: map[string]*topic{}, byID: map[topicID]*topic{}, transactions: map[string]*transaction{}, groups: map[string][]*partition{},
+		topics: map[string]*topic{}, byID: map[topicID]*topic{}, transactions: map[producerEpoch]*transaction{}, groups: map[string][]*partition{},
 		commitMillis: defaultCommitMillis, joined: map[member]int64{}, sessions: map[sessionID]*fetchSession{}, undescribed: map[*topic]int64{},
-		shares: map[string]map[*topic]*starving{},
+		shares: map[string]map[*topic]*starving{}, replicas: map[string]int{},
 	}
 }
 
@@ -77,8 +82,8 @@ type topic struct {
 	exists bool
 	// changedAt is the time of the last reply that acknowledged its deletion or creation.
 	changedAt int64
-	// transactional is set once a transaction may have written a record to it, and marked once it may have a marker.
-	transactional, marked bool
+	// marked is set once it may have the marker of a transaction.
+	marked bool
 	// changedLeader is set if the leader of a partition has changed, and unknownCut if a DeleteRecords has an unknown outcome.
 	changedLeader, unknownCut bool
 	// expired is set if the start of a log has moved further than a DeleteRecords explains.
@@ -123,6 +128,11 @@ type partition struct {
 	unacknowledged    unacknowledged
 	acknowledgedUntil int64
 	withheld          stalls
+	// transactional and tombstones are set once a write has had such a record.
+	transactional, tombstones bool
+	// memberships holds its transactions that may be open, and endedAt is the last acknowledgement of an end.
+	memberships []*membership
+	endedAt     int64
 	life
 }
 
@@ -240,6 +250,7 @@ func (r *Recorder) learnLeader(p *partition, leader, epoch int32) {
 func (r *Recorder) changeLeader(p *partition) {
 	if r.replicated {
 		p.moved, p.electedAt, p.topic.changedLeader, r.changedLeader = true, r.now, true, true
+		r.disturbedAt = r.now
 		r.abandonUnreplicated(p)
 		r.allowUndoneCuts(p.topic)
 	}

@@ -50,6 +50,9 @@ func init() {
 		kmsg.AddPartitionsToTxn:      ruleOf((*connection).addPartitionsToTxn),
 		kmsg.TxnOffsetCommit:         ruleOf((*connection).txnOffsetCommit),
 		kmsg.EndTxn:                  ruleOf((*connection).endTxn),
+		kmsg.InitProducerID:          ruleOf((*connection).initProducerID),
+		kmsg.WriteTxnMarkers:         ruleOf((*connection).writeTxnMarkers),
+		kmsg.ElectLeaders:            ruleOf((*connection).electLeaders),
 		kmsg.SASLHandshake:           ruleOf((*connection).saslHandshake),
 		kmsg.ShareFetch:              ruleOf((*connection).shareFetch),
 		kmsg.ShareAcknowledge:        onlyRedirect,
@@ -179,10 +182,10 @@ func (c *connection) reportRefusal(peer string, err error) {
 
 // noteLoss records that the broker has refused or ended the connection, unless the client had gone before.
 func (c *connection) noteLoss(ctx context.Context, err error) {
-	c.mu.Lock()
+	now := c.lock()
 	defer c.mu.Unlock()
 	if ctx.Err() == nil {
-		c.lastLoss = err
+		c.lastLoss, c.disturbedAt = err, now
 	}
 }
 

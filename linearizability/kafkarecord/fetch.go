@@ -13,7 +13,8 @@ import (
 // if its high watermark agrees. The protocol has these reasons for an empty reply below the high watermark:
 //
 //   - Other partitions have used up the request's byte limit, so that at most a part of a batch fits (ReplicaManager.readFromLog).
-//   - A transaction is open, or the batches hold only its markers.
+//   - A transaction is open. The history has that reply, because the checker knows the transactions.
+//   - The batches hold only markers, or records that are aborted or compacted. The history has the offset after them.
 //   - The reply names another replica, or a diverging epoch, in place of records (Partition.readRecords).
 //
 // Any other such reply is withheld from the history until it is clear whether the record ever comes; see stalled.go.
@@ -23,8 +24,8 @@ const (
 	maxSessions = 16_000
 	// recordsPerLine keeps a line within the limits of a history. A longer reply becomes several operations.
 	recordsPerLine = 50_000
-	// readCommitted is an isolation level.
-	readCommitted = 1
+	// These are the isolation levels.
+	readUncommitted, readCommitted = 0, 1
 )
 
 // fetchSession holds the partitions of a fetch session (KIP-227). A request names only those whose offset has changed,
@@ -61,7 +62,7 @@ func (c *connection) fetch(req *kmsg.FetchRequest) (func(*kmsg.FetchResponse) er
 		return nil, nil
 	}
 	return func(resp *kmsg.FetchResponse) error {
-		replies, err := c.decodeFetch(resp)
+		replies, err := c.decodeFetch(resp, req.IsolationLevel == readCommitted)
 		if err != nil {
 			resp = nil
 		}
@@ -72,13 +73,17 @@ func (c *connection) fetch(req *kmsg.FetchRequest) (func(*kmsg.FetchResponse) er
 	}, nil
 }
 
-func (c *connection) decodeFetch(resp *kmsg.FetchResponse) (map[address]*fetchReply, error) {
+func (c *connection) decodeFetch(resp *kmsg.FetchResponse, committed bool) (map[address]*fetchReply, error) {
 	replies := map[address]*fetchReply{}
 	for i := 0; resp != nil && i < len(resp.Topics); i++ {
 		t := &resp.Topics[i]
 		for k := range t.Partitions {
 			p := &t.Partitions[k]
-			b, err := c.decodeBatches(p.RecordBatches)
+			var aborted abortFilter
+			if committed {
+				aborted = newAbortFilter(p.AbortedTransactions)
+			}
+			b, err := c.decodeBatches(p.RecordBatches, aborted)
 			if err != nil {
 				return nil, err
 			}
@@ -93,7 +98,7 @@ func (c *connection) completeFetch(req *kmsg.FetchRequest, resp *kmsg.FetchRespo
 	session, named := c.sessionOf(req)
 	reads := newRequest[address](c, kmsg.Fetch, call)
 	read := func(at address) *part[address] {
-		return reads.add(at, fields(nil).number("at", session[at].offset), at)
+		return reads.add(at, isolated(req.IsolationLevel).number("at", session[at].offset), at)
 	}
 	if resp == nil || resp.ErrorCode != 0 {
 		for _, at := range named {
@@ -128,11 +133,19 @@ func (c *connection) completeFetch(req *kmsg.FetchRequest, resp *kmsg.FetchRespo
 		}
 		reply.crowded = crowded
 		if o := read(at); o != nil {
-			c.completeRead(o, position.offset, reply, req.IsolationLevel == readCommitted, now)
+			c.completeRead(o, position.offset, reply, req.IsolationLevel, now)
 		} else if len(reply.records) > 0 {
 			reads.checkRecorded(at, reply.ErrorCode)
 		}
 	}
+}
+
+// isolated returns the field for an isolation level, unless that is the default.
+func isolated(level int8) fields {
+	if level != readCommitted {
+		return nil
+	}
+	return fields(nil).number("isolation_level", readCommitted)
 }
 
 // keepSession replaces the session that a request has named by the one in its reply. Either number may be 0 for none.
@@ -178,8 +191,8 @@ func (c *connection) sessionOf(req *kmsg.FetchRequest) (session map[address]fetc
 	return session, named
 }
 
-func (c *connection) completeRead(o *part[address], offset int64, reply *fetchReply, committed bool, now int64) {
-	p := o.partition
+func (c *connection) completeRead(o *part[address], offset int64, reply *fetchReply, level int8, now int64) {
+	p, committed := o.partition, level == readCommitted
 	switch {
 	case reply.ErrorCode != 0:
 		c.refuseRead(o, offset, reply, now)
@@ -192,7 +205,7 @@ func (c *connection) completeRead(o *part[address], offset int64, reply *fetchRe
 	if !reply.implied {
 		c.served(&o.operation, start, end)
 		c.confirmReplication(p, end, now)
-		c.noteRecords(p, reply, committed)
+		c.noteRecords(p, reply)
 		p.withheld.serve(c.own, committed, offset, reply.next)
 	}
 	p.unacknowledged.find(&o.operation, offset, reply, now)
@@ -215,20 +228,27 @@ func (c *connection) completeRead(o *part[address], offset int64, reply *fetchRe
 	for len(records) > 0 && records[0].offset < offset {
 		records = records[1:]
 	}
+	if p.topic.compacted || c.replicated {
+		o.wire = o.wire.number("replica", int64(c.replicaNumber()))
+	}
+	var resumeAt fields
+	if p.topic.compacted || p.topic.marked {
+		resumeAt = resumeAt.number("resume_at", reply.next)
+	}
+	held := committed && 0 <= reply.LastStableOffset && reply.LastStableOffset <= offset && offset < end
 	switch {
-	case p.topic.compacted && (reply.next > offset || offset < end) && !isContiguous(records, offset):
-		c.leaveUnchecked(p.topic, compactedReads)
 	case len(records) > 0:
 		c.noteReturned(&o.operation, offset, reply.next)
-		o.writeRecords(records, bounds, now)
+		o.writeRecords(records, level, bounds, resumeAt, now)
+	case resumeAt != nil && reply.next > offset:
+		c.noteReturned(&o.operation, offset, reply.next)
+		o.complete(now, answered, append(bounds.with(resumeAt).key("records"), "[]"...))
 	case lags:
 		c.omit(laggingFetches)
-	case end >= 0 && offset >= end:
+	case held && c.excusesHold(p, reply.LastStableOffset):
+		c.omit(heldReads)
+	case held, end >= 0 && offset >= end:
 		o.complete(now, answered, append(bounds.key("records"), "[]"...))
-	case p.topic.marked && reply.next > offset:
-		c.noteReturned(&o.operation, offset, reply.next)
-	case p.topic.transactional && committed && offset >= reply.LastStableOffset:
-		c.leaveUnchecked(p.topic, transactionalRecords)
 	case reply.crowded && (reply.truncated || len(reply.RecordBatches) == 0):
 		c.omit(shortFetches)
 	default:
@@ -249,13 +269,9 @@ func (c *connection) refuseRead(o *part[address], offset int64, reply *fetchRepl
 }
 
 // noteRecords records what a reply shows of a partition's contents.
-func (c *connection) noteRecords(p *partition, reply *fetchReply, committed bool) {
-	stable := reply.LastStableOffset
+func (c *connection) noteRecords(p *partition, reply *fetchReply) {
 	if reply.transactional {
 		c.noteMarker(p.topic)
-	}
-	if len(reply.AbortedTransactions) > 0 && committed { // the client skips records that the history takes it to have read
-		c.leaveUnchecked(p.topic, transactionalRecords)
 	}
 	if !p.written && p.topic.deletions == 0 {
 		p.earlier = max(p.earlier, reply.HighWatermark)
@@ -263,9 +279,14 @@ func (c *connection) noteRecords(p *partition, reply *fetchReply, committed bool
 	if len(reply.records) > 0 {
 		p.soleWriter = nil
 	}
-	if committed && 0 <= stable && stable < p.earlier && p.topic.deletions == 0 { // it began before the recording
-		c.noteTransaction(p.topic)
+}
+
+// replicaNumber identifies the connection's broker in the history.
+func (c *connection) replicaNumber() int {
+	if c.replicas[c.broker] == 0 {
+		c.replicas[c.broker] = len(c.replicas) + 1
 	}
+	return c.replicas[c.broker]
 }
 
 // noteReturned records that the history has a read of some offsets, unless that may be from a deleted topic.
@@ -277,12 +298,8 @@ func (c *connection) noteReturned(o *operation, from, to int64) {
 	}
 }
 
-func isContiguous(records []record, from int64) bool {
-	return len(records) > 0 && records[len(records)-1].offset == from+int64(len(records))-1
-}
-
 // writeRecords completes a Fetch that has returned records.
-func (o *operation) writeRecords(records []record, bounds fields, now int64) {
+func (o *operation) writeRecords(records []record, level int8, bounds, resumeAt fields, now int64) {
 	for line := range slices.Chunk(records, recordsPerLine) {
 		answer := append(append(o.from.scratch[:0], bounds...).key("records"), '[')
 		for i := range line {
@@ -298,7 +315,10 @@ func (o *operation) writeRecords(records []record, bounds fields, now int64) {
 			answer = append(answer, "},"...)
 		}
 		answer[len(answer)-1] = ']'
+		if line[len(line)-1] == records[len(records)-1] {
+			answer = answer.with(resumeAt)
+		}
 		o.complete(now, answered, answer)
-		o.from.scratch, o.ask = answer, fields(nil).number("at", line[len(line)-1].offset+1)
+		o.from.scratch, o.ask = answer, isolated(level).number("at", line[len(line)-1].offset+1)
 	}
 }

@@ -78,8 +78,12 @@ func (r *Recorder) replacedCommits(req *kmsg.OffsetCommitRequest) (all []target)
 	return all
 }
 
-// accessKeys are the requests that may take the recorder's own access away. It does not decode them.
-var accessKeys = []kmsg.Key{kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials, kmsg.UnregisterBroker}
+// accessKeys are the requests that may take the recorder's own access away, or the replica that has a write. Each waits
+// for all that is unread.
+var accessKeys = []kmsg.Key{
+	kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials, kmsg.ExpireDelegationToken, kmsg.AlterClientQuotas,
+	kmsg.UnregisterBroker, kmsg.ControlledShutdown, kmsg.StopReplica, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.AlterReplicaLogDirs,
+}
 
 func removesEvidence(key kmsg.Key) bool {
 	switch key {

@@ -22,7 +22,7 @@ func (c *connection) listOffsets(req *kmsg.ListOffsetsRequest) (func(*kmsg.ListO
 				others[address{topic: t.Topic, index: p.Partition}] = true
 				continue
 			}
-			queries.add(address{topic: t.Topic, index: p.Partition}, fields(nil).number("timestamp", p.Timestamp), p.Timestamp)
+			queries.add(address{topic: t.Topic, index: p.Partition}, isolated(req.IsolationLevel).number("timestamp", p.Timestamp), p.Timestamp)
 		}
 	}
 	committed := req.IsolationLevel == readCommitted
@@ -57,19 +57,16 @@ func (c *connection) completeQuery(o *part[int64], reply *kmsg.ListOffsetsRespon
 	case asked == latest:
 		c.served(&o.operation, -1, reply.Offset)
 		c.confirmReplication(p, reply.Offset, now)
-		if committed && reply.Offset < p.earlier && p.topic.deletions == 0 { // it began before the recording
-			c.noteTransaction(p.topic)
-		}
-	case p.topic.compacted:
-		c.leaveUnchecked(p.topic, compactedReads)
-		return
 	default:
 		answer = answer.bound("timestamp", reply.Timestamp)
 	}
-	// Under read_committed, the log seems to end where the oldest open transaction begins.
-	if seesEnd := asked == latest || asked >= 0 && reply.Offset < 0; seesEnd && committed && p.topic.transactional {
-		c.leaveUnchecked(p.topic, transactionalRecords)
-	} else {
+	// Under read_committed, the log seems to end at the last stable offset.
+	switch {
+	case committed && asked == latest && c.excusesHold(p, reply.Offset) && reply.Offset < p.end:
+		c.omit(heldReads)
+	case committed && asked >= 0 && reply.Offset < 0 && c.excusesHold(p, p.end):
+		c.omit(heldReads)
+	default:
 		o.complete(now, answered, answer)
 	}
 }

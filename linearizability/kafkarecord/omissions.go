@@ -16,6 +16,7 @@ const (
 	unacknowledgedWrites omission = iota
 	shortFetches
 	laggingFetches
+	heldReads
 	redirectedFetches
 	unstableCommits
 	earlierCommits
@@ -30,6 +31,7 @@ var omissionTexts = [omissions]history.Omission{
 	unacknowledgedWrites: {What: "loss of writes with acks=0", Why: "%d were not found in the log, and Kafka may lose such a write"},
 	shortFetches:         {What: "empty fetches below the high watermark", Why: "%d left out, because a byte limit or a slow broker may explain them"},
 	laggingFetches:       {What: "fetches from a replica that lags", Why: "%d left out in partitions whose leader changed, or that a follower served"},
+	heldReads:            {What: "reads that stop at the last stable offset", Why: "%d left out, because a transaction had no record yet, or a coordinator may have been away"},
 	redirectedFetches:    {What: "fetches that name another replica or a diverging epoch", Why: "%d left out"},
 	unstableCommits:      {What: "reads of a commit before its transaction's marker", Why: "%d left out, because they lack RequireStable"},
 	earlierCommits:       {What: "commits from before the recording", Why: "%d reads left out"},
@@ -40,11 +42,9 @@ var omissionTexts = [omissions]history.Omission{
 
 // These leave out a reply that does promise something, so they prevent a pass of their topic.
 var (
-	transactionalRecords = history.Omission{What: "transactions", Why: "aborted records count as written, and isolation and the last stable offset are left out"}
-	compactedReads       = history.Omission{What: "compaction", Why: "reads with gaps are left out"}
-	otherQueries         = history.Omission{What: "ListOffsets in version 0, or for a timestamp below -2", Why: "their replies are left out"}
-	starvedShares        = history.Omission{What: "a share group that got no records", Why: "the history lacks the offset at which the broker began it"}
-	stalledClients       = history.Omission{What: "a client that got no records", Why: "its last fetches were empty, and only the recorder got the record that they asked for"}
+	otherQueries   = history.Omission{What: "ListOffsets in version 0, or for a timestamp below -2", Why: "their replies are left out"}
+	starvedShares  = history.Omission{What: "a share group that got no records", Why: "the history lacks the offset at which the broker began it"}
+	stalledClients = history.Omission{What: "a client that got no records", Why: "its last fetches were empty, and only the recorder got the record that they asked for"}
 )
 
 func (r *Recorder) omit(o omission) {

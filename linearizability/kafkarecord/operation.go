@@ -27,7 +27,17 @@ func (f fields) text(name, s string) fields {
 	return append(f.key(name), quoted...)
 }
 
-func (f fields) flag(name string) fields { return append(f.key(name), "true"...) }
+func (f fields) flag(name string) fields { return f.truth(name, true) }
+
+func (f fields) truth(name string, value bool) fields { return strconv.AppendBool(f.key(name), value) }
+
+// with adds the members of another object.
+func (f fields) with(more fields) fields {
+	if len(f) > 0 && len(more) > 0 {
+		f = append(f, ',')
+	}
+	return append(f, more...)
+}
 
 // bound adds an offset of a reply, unless the reply lacks it.
 func (f fields) bound(name string, offset int64) fields {
@@ -100,7 +110,7 @@ func (o *operation) complete(now int64, outcome string, answer fields) {
 // leaveOpen writes an operation of which no client learns the outcome. Unlike one that completes with an unknown
 // outcome, the checker does not count it among the requests that the broker has failed to serve in a row.
 func (o *operation) leaveOpen() {
-	if o.key == kmsg.Produce || o.key == kmsg.OffsetCommit {
+	if o.key == kmsg.Produce || o.key == kmsg.OffsetCommit || o.key == kmsg.EndTxn {
 		o.ask = o.ask.flag("no_reply")
 	}
 	if o.from.history != nil {

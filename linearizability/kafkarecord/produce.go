@@ -27,6 +27,8 @@ type write struct {
 	committed int64
 	// sentMillis is the wall clock at the call.
 	sentMillis int64
+	// membership is nil outside a transaction.
+	membership *membership
 }
 
 // unreplicated is a write that waits for the high watermark to reach its end.
@@ -40,9 +42,11 @@ func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceRespon
 	unreadable := map[address]error{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			b, err := c.decodeBatches(p.Records)
+			b, err := c.decodeBatches(p.Records, abortFilter{})
 			if err == nil && b.truncated {
 				err = errInvalidBatch
+			} else if err == nil && b.keyed && len(b.records) > maxKeyedRecords {
+				err = fmt.Errorf("a batch exceeds the limit of %d records with keys", maxKeyedRecords)
 			}
 			if err != nil {
 				b, unreadable[address{topic: t.Topic, id: t.TopicID, index: p.Partition}] = batches{}, err
@@ -60,7 +64,7 @@ func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceRespon
 				continue
 			}
 			if o := writes.add(address{topic: t.Topic, id: t.TopicID, index: p.Partition}, nil, write{batches: b}); o != nil {
-				c.beginWrite(o, acks)
+				c.beginWrite(o, acks, orEmpty(req.TransactionID))
 			}
 		}
 	}
@@ -89,7 +93,6 @@ func (c *connection) produce(req *kmsg.ProduceRequest) (func(*kmsg.ProduceRespon
 		}
 		for o := range writes.rest {
 			o.partition.soleWriter, o.partition.writtenAt = nil, now
-			c.noteStored(o)
 			o.complete(now, unknown, nil)
 		}
 		c.missUnanswered(unreadable)
@@ -106,20 +109,15 @@ func (c *connection) missUnanswered(unreadable map[address]error) {
 	}
 }
 
-// noteStored records that the broker may have stored a write.
-func (r *Recorder) noteStored(o *part[write]) {
-	if o.detail.transactional {
-		r.leaveUnchecked(o.partition.topic, transactionalRecords)
-	}
-}
-
-func (c *connection) beginWrite(o *part[write], acks int16) {
+func (c *connection) beginWrite(o *part[write], acks int16, transactionalID string) {
 	p := o.partition
 	o.detail.committed, o.detail.sentMillis = p.end, time.Now().UnixMilli()
 	describeWrite(o, p.topic.appendTime)
-	if o.detail.transactional {
-		c.noteTransaction(p.topic)
+	if w := &o.detail; w.transactional {
+		w.membership = c.enrol(c.transactionOf(transactionalID, producerEpoch{w.producer, w.epoch}), p)
+		w.membership.writtenAt, p.transactional = o.call, true
 	}
+	p.tombstones = p.tombstones || slices.ContainsFunc(o.detail.records, func(r record) bool { return r.tombstone })
 	if _, asked := c.undescribed[p.topic]; !asked && p.topic.describedAt == 0 && p.writtenAt <= p.topic.bornAt {
 		c.describeSoon(p.topic, o.call)
 	}
@@ -156,9 +154,35 @@ func describeWrite(o *part[write], appendTime bool) {
 		size = max(size, b.plainBytes+b.plainBytes/compressionOverhead)
 	}
 	if b.transactional {
-		size += markerBytes
+		size, ask = size+markerBytes, ask.text("transactional_id", producerEpoch{b.producer, b.epoch}.String())
 	}
-	o.ask, o.wire = ask, appendAges(make(fields, 0, 64).number("bytes", size), &o.detail)
+	o.ask, o.wire = ask, appendKeys(appendAges(make(fields, 0, 64).number("bytes", size), &o.detail), b)
+}
+
+// appendKeys adds the keys and the tombstones of a write. Any topic needs them, because it may be compacted later.
+func appendKeys(f fields, b *batches) fields {
+	const keyDigits = 16
+	if !b.keyed {
+		return f
+	}
+	var tombstones []byte
+	f = append(slices.Grow(f, (keyDigits+3)*len(b.records)).key("keys"), '[')
+	for i, r := range b.records {
+		f = append(f, '"')
+		if r.key != 0 {
+			f = appendHex(f, r.key, keyDigits)
+		}
+		f = append(f, `",`...)
+		if r.tombstone {
+			tombstones = append(strconv.AppendInt(tombstones, int64(i), 10), ',')
+		}
+	}
+	f[len(f)-1] = ']'
+	if tombstones != nil {
+		f = append(append(f.key("tombstones"), '['), tombstones...)
+		f[len(f)-1] = ']'
+	}
+	return f
 }
 
 const (
@@ -201,13 +225,13 @@ func (c *connection) completeWrite(o *part[write], reply *kmsg.ProduceResponseTo
 	if reply.ErrorCode == 0 || isRefusal(reply.ErrorCode) {
 		p.answered += int64(len(o.detail.records))
 	}
-	if !isRefusal(reply.ErrorCode) {
-		c.noteStored(o)
-	}
 	if reply.ErrorCode != 0 {
 		c.learnLeader(p, reply.CurrentLeader.LeaderID, reply.CurrentLeader.LeaderEpoch)
 		o.refuse(now, reply.ErrorCode)
 		return
+	}
+	if m := o.detail.membership; m != nil && m.first < 0 {
+		m.first = first
 	}
 	if appendTime := usesAppendTime(&o.detail.batches, reply, p.topic); appendTime != o.detail.records[0].appendTime {
 		p.topic.appendTime = appendTime

@@ -104,8 +104,8 @@ func (f *reader) read(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return errInterrupted
-		case errors.Is(err, errLags):
-			f.progressAt = time.Now() // mayLag limits that wait
+		case errors.Is(err, errLags), errors.Is(err, errUnstable):
+			f.progressAt = time.Now() // mayLag and stalled limit that wait
 		case time.Since(f.progressAt) > f.patience && (attempt >= repeatedFailures || errors.Is(err, context.DeadlineExceeded)):
 			return err
 		}
@@ -156,7 +156,10 @@ func (f *reader) mayLag(t *topic, certain bool) bool {
 	return f.final && t.deletions > 0 && now < t.deletedAt+f.patience.Microseconds()/2
 }
 
-var errLags = errors.New("a broker has not applied the deletion of the topic")
+var (
+	errLags     = errors.New("a broker has not applied the deletion of the topic")
+	errUnstable = errors.New("a transaction has ended, and its marker has not come")
+)
 
 // readCommits makes one attempt at the commits that are not done.
 func (f *reader) readCommits(ctx context.Context) {

@@ -3,7 +3,6 @@ package kafkarecord
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -16,8 +15,9 @@ import (
 // logRead is the progress of a reader in one partition. Its query has the error of the current attempt.
 type logRead struct {
 	query
-	// upTo is that of its target, and next the offset at which the reading continues.
-	upTo, next int64
+	// upTo is that of its target, and next holds the offset at which each pass continues.
+	upTo       int64
+	next       [passes]int64
 	start, end int64
 	// unreplicated is set if a write that the reader must read is above the end.
 	unreplicated bool
@@ -171,39 +171,6 @@ func (f *reader) readPresent(ctx context.Context, leader *kgo.Broker, logs []*lo
 		if l.upTo == wholeLog {
 			l.readAt = max(l.readAt, f.since)
 		}
-	}
-}
-
-// readRecords reads each log up to its target. While a client waits, it reads again only the first of the records that
-// a Fetch has returned.
-func (f *reader) readRecords(ctx context.Context, leader *kgo.Broker, logs []*logRead) {
-	returned := map[*logRead]int64{}
-	f.mu.Lock()
-	for _, l := range logs {
-		l.next = max(l.next, l.start)
-		if l.topic.deletions == 0 {
-			l.next = max(l.next, min(l.earlier, l.end))
-		}
-		if !f.final {
-			returned[l] = l.returned
-		}
-		if l.upTo < l.end { // a client that keeps cutting its log would wait for the same records each time
-			l.next = max(l.next, returned[l])
-		}
-	}
-	f.mu.Unlock()
-	for progress := true; progress; {
-		logs = selected(logs, func(l *logRead) bool { return l.err == nil && l.next < min(l.end, l.upTo) })
-		f.fetch(ctx, leader, logs, 0, func(l *logRead) int64 { return l.next })
-		progress = false
-		for _, l := range going(logs) {
-			if l.offset > l.next {
-				l.next, progress, f.progressAt = max(l.offset, returned[l]), true, time.Now()
-			}
-		}
-	}
-	for _, l := range going(logs) {
-		l.err = fmt.Errorf("the broker returns no record at offset %d, although the log ends at %d", l.next, l.end)
 	}
 }
 

@@ -17,6 +17,7 @@
 //	history.go     the file, and its contract
 //	produce.go     the rule for that request; likewise fetch.go, offsets.go, topics.go, commits.go and transactions.go
 //	unacknowledged.go  finds the writes with acks=0
+//	aborted.go     the records that a client skips under read_committed
 //	stalled.go     the empty fetches for which the protocol has no reason
 //	share.go       the reads of share groups
 //	members.go     the members of groups
@@ -25,7 +26,7 @@
 //	survey.go      the recorder's own client, and what it asks before the recording
 //	watch.go       what it asks during the recording
 //	hold.go        delays the requests that remove evidence
-//	readback.go    reads records (readlogs.go) and commits, before those requests and at the end
+//	readback.go    reads records (readlogs.go, readrecords.go) and commits, before those requests and at the end
 //	queries.go     the requests for that
 //
 // The recorder's memory grows with the topics, groups, members and connections, and not with the requests. The names in
@@ -63,8 +64,8 @@ type Options struct {
 	SASL sasl.Mechanism
 	// Patience is how long the recorder repeats its own requests while none makes progress.
 	Patience time.Duration
-	// MaxDeletionDelay, if not 0, is the time within which every broker must apply the deletion of a topic. By default
-	// that is history.DefaultDeletionDelay, and there is no bound if a broker may have been cut off.
+	// MaxDeletionDelay, if not 0, is the time within which every broker must apply the deletion of a topic, or the end of a
+	// transaction. By default that is history.DefaultDeletionDelay, and a deletion has no bound if a broker may have been cut off.
 	MaxDeletionDelay time.Duration
 	// Warn is called with each new entry of Summary.Errors.
 	Warn func(text string)
@@ -178,6 +179,9 @@ func (r *Recorder) closeHistory() (Summary, error) {
 	d := history.Declaration{Allow: slices.Compact(slices.Sorted(slices.Values(r.options.Allow)))}
 	if r.deletedTopic && r.boundsDeletions() {
 		d.MaxPurgeDelay = r.deletionDelay().String()
+	}
+	if r.usedTransactions {
+		d.MaxMarkerDelay = r.deletionDelay().String()
 	}
 	err := r.history.close(d, r.failedWithoutFault(), r.finalEvents())
 	r.history = nil

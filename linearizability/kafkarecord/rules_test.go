@@ -255,31 +255,32 @@ func TestEarlierRecordsMayEqualNewOnes(t *testing.T) {
 	})
 }
 
-func TestOnlyACompactedTopicMayHaveGaps(t *testing.T) {
-	o := failsIfBroken(t, 1, func(s *script, broken bool) {
-		s.a.create(setting("cleanup.policy", either(broken, "compact", "delete")))
-		s.a.write(-1, 0, "abc")
-		s.a.read(0, holding(3, batchAt(0, "a"), batchAt(2, "c")))
-		s.a.read(2, holding(3, batchAt(2, "c")))
-	})
-	o.requireUndecided(t, "compaction")
+// A loss is the broker's, unless the wire shows another cause for it.
+func TestOnlyEvidenceExcusesALoss(t *testing.T) {
+	for reason, evidence := range map[string]func(*script){
+		"bypassed the recorder": func(s *script) { s.a.read(2, holding(3, batchAt(2, "x"))) },
+		"unclean election": func(s *script) {
+			s.a.exchange(&kmsg.ElectLeadersRequest{ElectionType: 1}, &kmsg.ElectLeadersResponse{
+				Topics: []kmsg.ElectLeadersResponseTopic{{Topic: "t", Partitions: make([]kmsg.ElectLeadersResponseTopicPartition, 1)}},
+			})
+		},
+	} {
+		failsIfBroken(t, 1, func(s *script, broken bool) {
+			s.a.write(-1, 0, "ab")
+			if !broken {
+				evidence(s)
+			}
+			s.a.startsAt(1, "b")
+		}).requireUndecided(t, reason)
+	}
 }
 
-func TestTransactionsHideNoRecord(t *testing.T) {
-	o := failsIfBroken(t, 1, func(s *script, broken bool) {
-		transactional, marker := withAttributes(transactionalBit), withAttributes(transactionalBit|controlBit)
-		s.a.write(-1, 0, "a", transactional)
-		read, query, open := fetchRequest("t", 0), listOffsetsRequest("t", 0, latest), holding(1)
-		read.IsolationLevel, query.IsolationLevel, open.LastStableOffset = readCommitted, readCommitted, 0
-		s.a.exchange(query, offsetIs(0))
-		for range stalledFetches {
-			s.a.exchange(read, fetchResponse(open))
-		}
-		s.a.write(-1, 2, "b")
-		s.a.read(1, holding(3, batchAt(1, "m", marker)))
-		s.a.read(0, holding(3, either(broken, batchAt(0, "a", transactional), nil), batchAt(1, "m", marker), batchAt(2, "b")))
-	})
-	o.requireUndecided(t, "transactions")
+func TestRecordOfAnotherPartitionIsNoEvidenceOfABypass(t *testing.T) {
+	failsIfBroken(t, 1, func(s *script, broken bool) {
+		s.a.exchange(produceRequest("t", 1, -1, batchAt(1, "x")), produced(1, 0, -1))
+		s.a.write(-1, 0, "a")
+		s.a.read(0, holding(2, batchAt(0, "a"), batchAt(1, either(broken, "y", "x"))))
+	}).requireUndecided(t, "bypassed the recorder")
 }
 
 func TestTransactionsCommitCountsUnlessItAborts(t *testing.T) {

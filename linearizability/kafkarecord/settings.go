@@ -24,21 +24,22 @@ const settingsDelay = int64(time.Second / time.Microsecond)
 const unlimited = math.MaxInt64
 
 // settingNames lists those that settings holds.
-var settingNames = []string{"cleanup.policy", "retention.ms", "retention.bytes", "message.timestamp.type", "compression.type"}
+var settingNames = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "message.timestamp.type", "compression.type"}
 
 // settings are those by which a broker may change a topic's records without a request.
 type settings struct {
 	limits
-	// deletes and compacts are the cleanup policy. The limits need the former.
+	// deletes and compacts are the cleanup policy. The limits on age and size need the former.
 	deletes, compacts bool
 	// appendTime is set if the broker replaces the timestamps, and recompresses if it may store a batch in more bytes.
 	appendTime, recompresses bool
 }
 
-type limits struct{ ageMillis, bytes int64 }
+// limits has tombstoneMillis, the retention of tombstones. In force, that is unlimited only without compaction.
+type limits struct{ ageMillis, bytes, tombstoneMillis int64 }
 
 // defaultSettings are Kafka's. They stand for those of a broker that does not tell.
-var defaultSettings = settings{limits: limits{(7 * 24 * time.Hour).Milliseconds(), unlimited}, deletes: true}
+var defaultSettings = settings{limits: limits{(7 * 24 * time.Hour).Milliseconds(), unlimited, (24 * time.Hour).Milliseconds()}, deletes: true}
 
 // set ignores a value that the broker refuses.
 func (s *settings) set(name string, value *string) {
@@ -60,14 +61,20 @@ func (s *settings) set(name string, value *string) {
 		s.ageMillis = limit
 	case name == "retention.bytes" && err == nil:
 		s.bytes = limit
+	case name == "delete.retention.ms" && err == nil:
+		s.tombstoneMillis = min(limit, unlimited-1)
 	}
 }
 
 func (s *settings) inForce() limits {
+	l := s.limits
 	if !s.deletes {
-		return limits{unlimited, unlimited}
+		l.ageMillis, l.bytes = unlimited, unlimited
 	}
-	return s.limits
+	if !s.compacts {
+		l.tombstoneMillis = unlimited
+	}
+	return l
 }
 
 // topicSettings is what the recorder knows of a topic's settings, and what the history says of them.
@@ -92,7 +99,7 @@ func (r *Recorder) declareLimits(t *topic, l limits, from int64) {
 	}
 	t.declared, t.declaredAt = &l, max(from, t.declaredAt)
 	value := map[string]int64{}
-	for name, limit := range map[string]int64{"age_ms": l.ageMillis, "bytes": l.bytes} {
+	for name, limit := range map[string]int64{"age_ms": l.ageMillis, "bytes": l.bytes, "tombstone_ms": l.tombstoneMillis} {
 		if limit != unlimited {
 			value[name] = limit
 		}
@@ -103,7 +110,7 @@ func (r *Recorder) declareLimits(t *topic, l limits, from int64) {
 // tightenLimits adds the limits of some settings to those that are declared.
 func (r *Recorder) tightenLimits(t *topic, s settings, from int64) {
 	old, added := *cmp.Or(t.declared, new(t.inForce())), s.inForce()
-	r.declareLimits(t, limits{min(old.ageMillis, added.ageMillis), min(old.bytes, added.bytes)}, from)
+	r.declareLimits(t, limits{min(old.ageMillis, added.ageMillis), min(old.bytes, added.bytes), min(old.tombstoneMillis, added.tombstoneMillis)}, from)
 	t.compacted = t.compacted || s.compacts
 }
 

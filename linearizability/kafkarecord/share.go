@@ -33,7 +33,7 @@ func (c *connection) shareFetch(req *kmsg.ShareFetchRequest) (func(*kmsg.ShareFe
 		if resp == nil || resp.ErrorCode != 0 {
 			return nil
 		}
-		replies, err := c.decodeFetch(asFetchResponse(resp))
+		replies, err := c.decodeFetch(asFetchResponse(resp), false)
 		now := c.lock()
 		defer c.mu.Unlock()
 		reads := newRequest[address](c, kmsg.Fetch, call)
@@ -44,7 +44,7 @@ func (c *connection) shareFetch(req *kmsg.ShareFetchRequest) (func(*kmsg.ShareFe
 			offset := reply.records[min(int(reply.records[0].batchSize), len(reply.records))-1].offset
 			if o := reads.add(at, fields(nil).number("at", offset), at); o != nil {
 				c.shares[group][o.partition.topic] = nil
-				c.completeRead(o, offset, reply, false, now)
+				c.completeRead(o, offset, reply, readUncommitted, now)
 			}
 			reads.checkRecorded(at, 0)
 		}

@@ -71,7 +71,7 @@ func (r *Recorder) survey(ctx context.Context) (answered bool) {
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.lastLoss = nil
+		r.lastLoss, r.disturbedAt = nil, 0
 	}()
 	listed, err := r.listTopics(ctx, nil)
 	if err != nil {

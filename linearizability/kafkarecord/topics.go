@@ -1,6 +1,7 @@
 package kafkarecord
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,7 +18,11 @@ func (c *connection) metadata(*kmsg.MetadataRequest) (func(*kmsg.MetadataRespons
 		c.lock()
 		defer c.mu.Unlock()
 		c.replicated = c.replicated || len(resp.Brokers) > 1
-		c.brokers, c.lostBroker = max(c.brokers, len(resp.Brokers)), c.lostBroker || len(resp.Brokers) < c.brokers
+		misses := len(resp.Brokers) < c.brokers
+		if misses || c.missesBroker {
+			c.disturbedAt = c.now
+		}
+		c.brokers, c.missesBroker, c.lostBroker = max(c.brokers, len(resp.Brokers)), misses, c.lostBroker || misses
 		if len(resp.Brokers) > 0 {
 			c.someBroker = resp.Brokers[0].NodeID
 		}
@@ -38,6 +43,32 @@ func (c *connection) metadata(*kmsg.MetadataRequest) (func(*kmsg.MetadataRespons
 		return nil
 	}, nil
 }
+
+// electLeaders notes an unclean election, with which a client accepts the loss of acknowledged records.
+func (c *connection) electLeaders(req *kmsg.ElectLeadersRequest) (func(*kmsg.ElectLeadersResponse) error, error) {
+	const unclean = 1
+	if req.ElectionType != unclean {
+		return nil, nil
+	}
+	return func(resp *kmsg.ElectLeadersResponse) error {
+		c.lock()
+		defer c.mu.Unlock()
+		if resp == nil {
+			c.missWrite(nil, errUncleanElection)
+		}
+		for i := 0; resp != nil && i < len(resp.Topics); i++ {
+			t := &resp.Topics[i]
+			if slices.ContainsFunc(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) bool {
+				return p.ErrorCode == 0 || p.ErrorCode == kerr.RequestTimedOut.Code
+			}) {
+				c.missWrite(c.topicOf(t.Topic, topicID{}), errUncleanElection)
+			}
+		}
+		return nil
+	}, nil
+}
+
+var errUncleanElection = errors.New("a client has asked for an unclean election, which may lose records")
 
 func (c *connection) createTopics(req *kmsg.CreateTopicsRequest) (func(*kmsg.CreateTopicsResponse) error, error) {
 	if req.ValidateOnly {

@@ -41,7 +41,6 @@ func (r record) content() content { return content{r.digest, r.timestamp} }
 
 func (r *Recorder) awaitRead(o *part[write]) {
 	p := o.partition
-	r.noteStored(o)
 	u := &p.unacknowledged
 	if len(u.writes) == 0 {
 		*u = unacknowledged{contents: map[content]*awaited{}, next: max(p.end, p.earlier)}
@@ -64,10 +63,11 @@ func (r *Recorder) awaitRead(o *part[write]) {
 // abandonUnacknowledged ends the wait when no further Fetch can come.
 func (r *Recorder) abandonUnacknowledged(p *partition) {
 	u := &p.unacknowledged
-	for _, o := range u.writes {
+	for i, o := range u.writes {
 		r.omit(unacknowledgedWrites)
 		r.allow(p.topic, holes)
-		if u.restamped || slices.ContainsFunc(o.detail.records, func(sent record) bool { return u.contents[sent.content()].unexplained }) {
+		// The first one tells the checker that an unknown record may be one of these, and need not be another client's.
+		if i == 0 || u.restamped || slices.ContainsFunc(o.detail.records, func(sent record) bool { return u.contents[sent.content()].unexplained }) {
 			o.leaveOpen()
 		}
 	}

@@ -37,7 +37,7 @@ type Wire struct {
 type Compaction struct {
 	// From is the first time at which the topic is compacted.
 	From int64
-	// TombstonesExpire is the first time at which the retention of tombstones has passed, or Never.
+	// TombstonesExpire is the first time at which the retention of tombstones may have passed.
 	TombstonesExpire int64
 }
 

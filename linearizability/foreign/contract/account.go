@@ -20,7 +20,7 @@ import (
 type Tally struct {
 	Acknowledged int `json:"acknowledged"`
 	ReadBack     int `json:"read_back"`
-	// Removed counts those that were not read, because a request, a limit or a later commit may have removed them first.
+	// Removed counts those that were not read, because a request, a limit, an abort or a later write may have removed them first.
 	Removed int `json:"removed"`
 }
 
@@ -128,70 +128,6 @@ func (a *accountant) count(t *Tally, o *operation.Op, read bool, removed func() 
 	default:
 		a.missing = cmp.Or(a.missing, o)
 	}
-}
-
-// tallyRecords identifies a record by its offset, because equal ones share a payload, and a retry has the offset of the first attempt.
-func (a *accountant) tallyRecords() {
-	var appends []*operation.Op
-	var read []span
-	var start int64 // the highest that a reply has shown
-	for i := range a.ops {
-		switch o := &a.ops[i]; {
-		case isAcknowledgedAppend(o) && o.Answer.Position == nil:
-			for _, payload := range o.Ask.Payloads {
-				a.count(&a.Records, o, a.wasRead(o, payload), func() bool { return a.cutUnread(o, -1, o.Return) })
-			}
-		case isAcknowledgedAppend(o):
-			appends = append(appends, o)
-		case o.F == operation.ListOffsets && o.Ask.Which == op.EarliestOffset && o.Answer.Position != nil:
-			start = max(start, o.Answer.Position.Offset)
-		default:
-			read = addOffsetsRead(read, o)
-		}
-	}
-	slices.SortFunc(read, func(x, y span) int { return cmp.Compare(x.from, y.from) })
-	slices.SortStableFunc(appends, func(x, y *operation.Op) int {
-		return cmp.Or(cmp.Compare(x.Answer.Position.Offset, y.Answer.Position.Offset), cmp.Compare(x.Return, y.Return))
-	})
-	next := int64(math.MinInt64)
-	for _, o := range appends {
-		for k := range o.Ask.Payloads {
-			offset := o.Answer.Position.Offset + int64(k)
-			if offset < next {
-				continue
-			}
-			for next = offset + 1; len(read) > 0 && read[0].to <= offset; {
-				read = read[1:]
-			}
-			a.count(&a.Records, o, len(read) > 0 && read[0].from <= offset, func() bool {
-				expired := offset < start && (a.anyRetention || o.Expires(k) != operation.Never)
-				return expired || a.cutUnread(o, offset, o.Return)
-			})
-		}
-	}
-}
-
-// span holds the offsets from one up to, but not including, another.
-type span struct{ from, to int64 }
-
-func addOffsetsRead(read []span, o *operation.Op) []span {
-	for k, r := range o.Answer.Records {
-		var offset int64
-		switch first := cmp.Or(o.Answer.Records[0].At, o.Answer.Position); {
-		case r.At != nil:
-			offset = r.At.Offset
-		case first != nil:
-			offset = first.Offset + int64(k)
-		default:
-			continue
-		}
-		if n := len(read) - 1; n >= 0 && read[n].to == offset {
-			read[n].to++
-		} else {
-			read = append(read, span{offset, offset + 1})
-		}
-	}
-	return read
 }
 
 // tallyUnreplicated counts the records that only a leader has acknowledged. Their outcome is unknown, so they may be in

@@ -30,6 +30,8 @@ type Contract struct {
 	// or the end of a transaction, may apply: a number in the history's time unit, or a duration. Empty: DefaultDeletionDelay under iggy and kafka,
 	// and no bound for the allowance accepted-purges.
 	MaxPurgeDelay string
+	// MaxMarkerDelay, if not empty, replaces MaxPurgeDelay for the end of a transaction.
+	MaxMarkerDelay string
 	// DeliveryLimit is the queue's limit under the allowance delivery-limit; nil selects
 	// DefaultDeliveryLimit.
 	DeliveryLimit *int

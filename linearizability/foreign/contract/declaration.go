@@ -26,7 +26,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 		return c, fmt.Errorf("commits %q: expected %s or %s", commits, LastRead, NextOffset)
 	}
 	c.NextOffsetCommits, c.MaxPurgeDelay, c.Limits = d.Commits == NextOffset, d.MaxPurgeDelay, d.Limits
-	c.LastReadCommits, c.TimeUnit = d.Commits == LastRead, d.TimeUnit
+	c.LastReadCommits, c.TimeUnit, c.MaxMarkerDelay = d.Commits == LastRead, d.TimeUnit, d.MaxMarkerDelay
 	if d.DeliveryLimit != nil {
 		c.DeliveryLimit = new(int(*d.DeliveryLimit))
 	}
@@ -36,7 +36,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 // Declaration returns the header line with which a history file asks to be checked against contract
 // c. It holds the contract's name and options. Declared converts it back.
 func (c *Contract) Declaration() *history.Declaration {
-	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, Limits: c.Limits, TimeUnit: c.TimeUnit}
+	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, MaxMarkerDelay: c.MaxMarkerDelay, Limits: c.Limits, TimeUnit: c.TimeUnit}
 	for _, a := range c.allowances() {
 		d.Allow = append(d.Allow, string(a))
 	}
@@ -72,6 +72,9 @@ func (c *Contract) Describe() string {
 	if d.MaxPurgeDelay != "" {
 		parts = append(parts, "with a purge delay of at most "+d.MaxPurgeDelay)
 	}
+	if d.MaxMarkerDelay != "" {
+		parts = append(parts, "with a marker delay of at most "+d.MaxMarkerDelay)
+	}
 	if d.DeliveryLimit != nil {
 		parts = append(parts, fmt.Sprint("with a delivery limit of ", *d.DeliveryLimit))
 	}
@@ -83,5 +86,5 @@ func (c *Contract) Describe() string {
 
 // IsTimed reports whether a verdict depends on the times of a history, and not only on their order.
 func (c *Contract) IsTimed() bool {
-	return c.MaxPurgeDelay != "" || c.Limits.Age != "" || c.Limits.AckWait != "" || c.Limits.TombstoneAge != ""
+	return c.MaxPurgeDelay != "" || c.MaxMarkerDelay != "" || c.Limits.Age != "" || c.Limits.AckWait != "" || c.Limits.TombstoneAge != ""
 }

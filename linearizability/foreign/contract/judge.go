@@ -142,6 +142,11 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 			unserved = append(unserved, note...)
 		}
 		topology.addOmissions(&r)
+		if rep.Account != nil && r.Verdict == verdict.Fail {
+			if poll := topology.unrecordedWrite(part); poll != nil {
+				leaveUndecided(&r, check.Property, topology.wordUnrecordedWrite(poll))
+			}
+		}
 		if rep.Account != nil {
 			account, missing := topology.account(part, p.Retention)
 			rep.Account.Records.add(account.Records)

@@ -93,6 +93,9 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 	default:
 		r.PurgeDeadline, err = c.after(h, "--max-purge-delay", c.MaxPurgeDelay)
 	}
+	if err == nil && c.MaxMarkerDelay != "" {
+		r.MarkerDeadline, err = c.after(h, "max_marker_delay", c.MaxMarkerDelay)
+	}
 	if err == nil {
 		if r.Limits, err = c.limits(h); err != nil {
 			err = fmt.Errorf("limits: %w", err)

@@ -22,7 +22,7 @@ import (
 // Transaction is the part of a transaction in one partition.
 type Transaction struct {
 	*operation.Transaction
-	// First is its lowest message with a position, or nil. Lowest is an offset below which it has none.
+	// First is its lowest message with a position, or nil. Lowest is an offset below which it holds up no reader.
 	First  *Message
 	Lowest int64
 	// Began is the first call of its appends. Closed is a time by which it has its marker, or operation.Never, and
@@ -54,7 +54,7 @@ func (p *History) indexTransactions() {
 			t = &Transaction{Transaction: o.Transaction, Lowest: offsets.Infinite, Began: o.Call, Closed: p.markerDeadline(o.Transaction), ClosedBy: NoOp}
 			known[o.Transaction], p.Transactions = t, append(p.Transactions, t)
 		}
-		t.Began, t.Lowest = min(t.Began, o.Call), min(t.Lowest, max(p.Base(i), 0))
+		t.Began, t.Lowest = min(t.Began, o.Call), min(t.Lowest, p.endBefore(p.Base(i)))
 		for _, m := range p.MessagesOf[i] {
 			m.Transaction = t
 			if m.At != offsets.Unknown && (t.First == nil || m.At < t.First.At) {
@@ -68,6 +68,15 @@ func (p *History) indexTransactions() {
 	p.addEarlierTransaction()
 	slices.SortStableFunc(p.Transactions, func(a, b *Transaction) int { return cmp.Compare(a.firstOffset(), b.firstOffset()) })
 	p.closeByReads()
+}
+
+// endBefore returns the offset after the last message below another, or 0. Redpanda begins a transaction with a control
+// batch in that gap.
+func (p *History) endBefore(offset int64) int64 {
+	if n, _ := p.PlacedAt(offset); n > 0 {
+		return p.ByPosition[n-1].At + 1
+	}
+	return 0
 }
 
 func (t *Transaction) firstOffset() int64 {
