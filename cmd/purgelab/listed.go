@@ -70,6 +70,10 @@ func printAllowed(b *bytes.Buffer, s *run.Summary) {
 	if s.Effects.LostAcked > 0 {
 		b.WriteString("acknowledged operations may be lost only under a replicated policy, or when an operator forces a new incarnation; any other loss violates AckDurable\n")
 	}
+	if t := s.Waived; t.Runs > 0 {
+		fmt.Fprintf(b, "%s with an expected violation of AckedRemovalStays, first seed %d: removed messages returned in a new incarnation, as the contract allows (see %s)\n",
+			plural(t.Runs, "run"), t.Seed, guarantee.Document)
+	}
 	for _, cause := range slices.Sorted(maps.Keys(s.Expected)) {
 		t := s.Expected[cause]
 		fmt.Fprintf(b, "%s with expected violations, first seed %d: %s (see %s)\n", plural(t.Runs, "run"), t.Seed, invariant.Explain(cause), guarantee.Document)

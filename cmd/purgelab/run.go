@@ -186,6 +186,10 @@ func printRun(w io.Writer, r *run.Record, lost *lostwrite.Report, dir string, va
 	for _, cause := range slices.Compact(slices.Sorted(maps.Values(r.Causes))) {
 		line("cause", "%s", invariant.Explain(cause))
 	}
+	for _, v := range r.Waived {
+		line("expected", "%s", v)
+		line("cause", "%s", invariant.Explain(v.Cause))
+	}
 	if r.Checker != "" {
 		line("checker", "%s", r.Checker)
 	}

@@ -100,7 +100,7 @@ all:
 			}
 			r := scenario.Play(cmd.Context(), s, way, defective)
 			played++
-			line := scenarioLine{Scenario: s.Name, Design: way.Design.String(), Variant: s.Variants.String(), Met: r.Met(), Trouble: r.Trouble(), Violated: r.Red}
+			line := scenarioLine{Scenario: s.Name, Design: way.Design.String(), Variant: s.Variants.String(), Met: r.Met(), Trouble: r.Trouble(), Violated: r.Violated()}
 			if way.Policy != (replica.Policy{}) {
 				line.Messages, line.Bookmarks = way.Policy.Messages.String(), way.Policy.Bookmarks.String()
 			}
@@ -109,11 +109,11 @@ all:
 			if line.Variant != "" {
 				design += ", " + strings.ReplaceAll(line.Variant, ",", ", ")
 			}
-			if len(r.Red) > 0 {
-				violated = r.Red[0].Property
+			if len(line.Violated) > 0 {
+				violated = line.Violated[0].Property
 			}
 			switch {
-			case !defective && r.Met() && len(r.Red) > 0:
+			case !defective && r.Met() && len(line.Violated) > 0:
 				violated += " (expected)"
 			case defective && r.Met():
 				outcome, violated = "bug reproduced", s.Red
@@ -189,7 +189,7 @@ func printSteps(b *bytes.Buffer, s *scenario.Scenario, r *scenario.Result) {
 		}
 		fmt.Fprintln(b, strings.TrimRight(line, " "))
 	}
-	for _, x := range r.Red {
+	for _, x := range r.Violated() {
 		fmt.Fprintf(b, "  violated %s: %s\n", x.Property, strings.TrimPrefix(strings.ReplaceAll(x.Reason, "\n", "\n    "), x.Property+": "))
 	}
 	fmt.Fprintln(b)

@@ -92,6 +92,11 @@ func excuseCases() map[string]excuseCase {
 			rightly: Settings{Design: "ordered", Replicas: 1, Positions: "bare", Plan: plan()}, harm: inventPayloads,
 			wrongly: Settings{Design: "ordered", Replicas: 1, Positions: "tagged", Plan: plan()}, forgery: ignoreGenerations, forgeryFails: "late-bookmark",
 		},
+		"removal-lost": {
+			rightly: Settings{Design: "advance", Replicas: 1, Messages: r, Bookmarks: r, Faults: string(faults.PowerAll)}, harm: inventPayloads,
+			wrongly: Settings{Design: "advance", Replicas: 1, Messages: p, Bookmarks: r, Faults: string(faults.PowerAll)},
+			forgery: ignorePolicy, forgeryFails: "removed-message-returned",
+		},
 		lostOperations: {
 			rightly: Settings{Design: "ordered", Replicas: 1, Messages: r, Bookmarks: r, Plan: plan(outage(faults.PowerLoss, 1))}, harm: inventPayloads,
 			wrongly: Settings{Design: "ordered", Replicas: 1, Messages: r, Bookmarks: r, Plan: plan(outage(faults.ProcessCrash, 1)), Tune: "repairs=0"},
@@ -112,7 +117,7 @@ func excuses() []string {
 		names = append(names, c.Name)
 	}
 	for f := range reflect.TypeFor[Summary]().Fields() {
-		if strings.HasSuffix(f.Type.String(), "Tally") && f.Name != "Expected" {
+		if strings.HasSuffix(f.Type.String(), "Tally") && f.Name != "Expected" && f.Name != "Waived" { // these count the runs of causes
 			names = append(names, f.Name)
 		}
 	}
@@ -186,6 +191,11 @@ func firstExcused(r *Result, excuse string) (since invariant.Violation, ok bool)
 			}
 		}
 		return since, false
+	case "removal-lost":
+		if len(r.Waived) == 0 {
+			return since, false
+		}
+		return r.Waived[0], true
 	case lostOperations:
 		i := slices.IndexFunc(r.Trace, func(e observe.Event) bool { return e.Action == "NewIncarnation" })
 		if r.Effects.LostAcked == 0 {

@@ -36,6 +36,8 @@ type Outcome struct {
 	Expected *Failure `json:"expected,omitempty"`
 	// Unanswered is set if no request got a reply; see Result.Unanswered. Red is then nil.
 	Unanswered bool `json:"unanswered,omitempty"`
+	// Waived is set if the run has a violation that the contract allows; see Result.Waived.
+	Waived bool `json:"waived,omitempty"`
 }
 
 // Executor runs seeds and calls report with the outcome of each. For a run that did not pass, it
@@ -58,6 +60,7 @@ func (w *Sweep) outcome(r *Result) *Outcome {
 	o := &Outcome{
 		Seed: r.Settings.Seed, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
 		Coverage: r.Coverage, Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked), Unanswered: r.Unanswered(),
+		Waived: len(r.Waived) > 0,
 	}
 	if r.Verdict == verdict.Pass || o.Unanswered {
 		return o

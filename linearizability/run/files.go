@@ -48,6 +48,7 @@ type Record struct {
 	Verdict    verdict.Verdict       `json:"verdict"`
 	Results    []verdict.Result      `json:"results"`
 	Violations []invariant.Violation `json:"violations,omitempty"`
+	Waived     []invariant.Violation `json:"waived,omitempty"`
 	// Causes is Result.Causes. It is nil in the record of a release that did not look for causes.
 	Causes     map[string]string   `json:"causes"`
 	Operations int                 `json:"operations"`
@@ -245,7 +246,7 @@ func (r *Result) Record() (*Record, error) {
 	}
 	return &Record{
 		Settings: r.Settings, Versions: Versions(), Replay: r.replay(), Digest: d,
-		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations, Causes: r.Causes,
+		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations, Waived: r.Waived, Causes: r.Causes,
 		Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
 		Coverage: r.Coverage, Checker: check.DecidedBy(r.Checked), Replays: r.replays(),
 	}, nil

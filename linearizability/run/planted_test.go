@@ -162,6 +162,14 @@ func loseWritesInProcessCrashes() opener {
 	}
 }
 
+// ignorePolicy makes a replica acknowledge every write before its fsync.
+func ignorePolicy() opener {
+	return func(c replica.Config) (sim.Member, error) {
+		c.Policy = replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
+		return openReplica(c)
+	}
+}
+
 // claimCorruption makes every restart report corruption.
 func claimCorruption() opener {
 	booted := false

@@ -114,6 +114,8 @@ type Summary struct {
 	Expected map[string]Tally `json:"expected,omitempty"`
 	// Unanswered counts the runs in which no request got a reply. They neither pass nor fail the sweep.
 	Unanswered Tally `json:"unanswered,omitzero"`
+	// Waived counts the runs with a violation that the contract allows, whatever their verdict.
+	Waived Tally `json:"waived,omitzero"`
 	// Checkers counts the histories by the checkers that decided them.
 	Checkers map[string]int `json:"checkers,omitempty"`
 }
@@ -246,6 +248,9 @@ func (w *Sweep) add(sum *Summary, o *Outcome) error {
 	}
 	if o.Unanswered {
 		sum.Unanswered = sum.Unanswered.with(o.Seed)
+	}
+	if o.Waived {
+		sum.Waived = sum.Waived.with(o.Seed)
 	}
 	if x := o.Expected; x != nil {
 		if sum.Expected == nil {

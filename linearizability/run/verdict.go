@@ -24,7 +24,7 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 	if r.abandoned {
 		return r
 	}
-	r.Violations = m.watch.Violations()
+	r.Violations, r.Waived = m.watch.Violations(), m.watch.Waived()
 	add := func(v verdict.Verdict, property, reason string) {
 		r.Results = append(r.Results, verdict.Result{Verdict: v, Property: property, Reason: reason})
 	}
@@ -44,9 +44,12 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 	r.Causes = map[string]string{}
 	for _, name := range names {
 		// Unexpected violations come first, so the first one decides whether all are expected.
-		i := slices.IndexFunc(r.Violations, func(v invariant.Violation) bool { return v.Property == name })
+		violates := func(v invariant.Violation) bool { return v.Property == name }
+		i := slices.IndexFunc(r.Violations, violates)
 		if i < 0 {
-			add(holds, name, why)
+			if !slices.ContainsFunc(r.Waived, violates) {
+				add(holds, name, why)
+			}
 			continue
 		}
 		add(verdict.Fail, name, r.Violations[i].String())

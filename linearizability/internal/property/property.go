@@ -23,6 +23,7 @@ var (
 var Table = []Property{
 	{Name: "CommittedPrefixSafe", Promise: "A committed op is never dropped or replaced within an incarnation."},
 	{Name: "AckDurable", Promise: "An acknowledged write survives every fault that its durability policy covers."},
+	{Name: "AckedRemovalStays", Promise: "Once a purge or a deletion is acknowledged, no poll returns a message that it removed."},
 	{Name: "BoundaryAgreement", Designs: withGenerations, Promise: "A purge has one place in the log, and every replica cuts the log there."},
 	{Name: "BoundaryScope", Designs: withGenerations, Promise: "A purge discards only the ops that precede it in its own log."},
 	{Name: "HistoryAgreement", Promise: "A serving replica's messages, bookmarks and purge record belong to the same generation of the agreed log."},

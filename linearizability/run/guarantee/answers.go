@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 )
 
 // Question is a design question, with an answer whose claims are checked against the guarantee matrix.
@@ -27,14 +28,17 @@ type Claim struct {
 // Outcome under the given fault Classes. A nil list stands for all that were checked.
 //
 // If the Somewhere field is true, one of the fault classes is enough for each property. The Lost
-// field says whether the simulated runs must have lost acknowledged operations.
+// field says whether the simulated runs must have lost acknowledged operations, and PurgeUndone
+// whether purged messages must have returned with such a loss.
 type Ref struct {
-	Subject    Subject
-	Classes    []faults.Class
-	Properties []string
-	Outcome    Outcome
-	Somewhere  bool
-	Lost       Loss
+	Subject     Subject
+	Classes     []faults.Class
+	Properties  []string
+	Except      []string // left out of a nil Properties
+	Outcome     Outcome
+	Somewhere   bool
+	Lost        Loss
+	PurgeUndone Loss
 }
 
 // Loss is what the documentation claims about acknowledged operations in simulated runs: that some
@@ -53,6 +57,9 @@ func (m *Matrix) checkLost(r Ref) error {
 	if n := m.lostIn(r.Subject, r.Classes); r.Lost != Any && (n > 0) != (r.Lost == Some) {
 		return fmt.Errorf("%s, %v: %d acknowledged operations were lost, but the answer claims %s", r.Subject.Name(), r.Classes, n, r.Lost)
 	}
+	if n := m.waivedIn(r.Subject, r.Classes, invariant.PurgeLost); r.PurgeUndone != Any && (n > 0) != (r.PurgeUndone == Some) {
+		return fmt.Errorf("%s, %v: purged messages returned in %d runs, but the answer claims %s", r.Subject.Name(), r.Classes, n, r.PurgeUndone)
+	}
 	return nil
 }
 
@@ -61,7 +68,7 @@ func (m *Matrix) checkLost(r Ref) error {
 func (m *Matrix) check(r Ref) error {
 	properties := r.Properties
 	if properties == nil {
-		properties = r.Subject.Properties()
+		properties = slices.DeleteFunc(r.Subject.Properties(), func(p string) bool { return slices.Contains(r.Except, p) })
 	}
 	all := 0
 	for _, property := range properties {
@@ -101,6 +108,9 @@ func (r Ref) String() string {
 	if r.Properties != nil {
 		property = strings.Join(r.Properties, ", ")
 	}
+	if r.Except != nil {
+		property += " but " + strings.Join(r.Except, ", ")
+	}
 	switch {
 	case r.Classes != nil:
 		var names []string
@@ -112,8 +122,12 @@ func (r Ref) String() string {
 		class = "some class"
 	}
 	out := fmt.Sprintf("[%s](#%s): %s, %s: %s", r.Subject.Name(), anchor(r.Subject.Name()), property, class, r.Outcome)
+	amount := map[Loss]string{Some: "some", Nothing: "none"}
 	if r.Lost != Any {
-		out += "; acknowledged operations lost: " + map[Loss]string{Some: "some", Nothing: "none"}[r.Lost]
+		out += "; acknowledged operations lost: " + amount[r.Lost]
+	}
+	if r.PurgeUndone != Any {
+		out += "; purges undone: " + amount[r.PurgeUndone]
 	}
 	return out
 }

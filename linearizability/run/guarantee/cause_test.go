@@ -27,7 +27,8 @@ func TestWeaknessesHaveCauses(t *testing.T) {
 	all, err := Weaknesses()
 	require.NoError(t, err)
 	for _, w := range all {
-		require.True(t, requireCauses(t, w.Settings).Expected(), w.File)
+		r := requireCauses(t, w.Settings)
+		require.True(t, r.Expected() || len(r.Waived) > 0, w.File)
 	}
 }
 

@@ -50,11 +50,47 @@ func (l *level) matrixNames(names []string) []string {
 
 // levels returns the TLC models that cover configuration s under a fault class.
 func levels(s Subject, class faults.Class) []*level {
+	return append(designLevels(s, class), removals(s, class)...)
+}
+
+// removals returns the TLC model of AckedRemovalStays in the designs ordered and advance. It has a crash, elections and
+// a new incarnation, whatever the class. Where that incarnation may lack a removal, the model therefore applies only to
+// the classes in which a majority reboots at once.
+func removals(s Subject, class faults.Class) []*level {
+	l := &level{name: "MCAckedRemovals", module: "MCAckedRemovals", cfg: "MCAckedRemovals.cfg", set: map[string]string{}}
+	if s.Design == "advance" {
+		l.cfg = "MCAckedRemovalsAdvance.cfg"
+	}
+	reboots := []faults.Class{faults.PowerMajority, faults.PowerAll}
+	if s.Replicas == 1 {
+		reboots = []faults.Class{faults.PowerAll, faults.DirSync, faults.SyncError, faults.Second}
+	}
+	switch {
+	case s.Design == "reset-record": // its models have no reply to a purge
+		return nil
+	case s.Messages == persisted || keepsUnsynced(class):
+	case !slices.Contains(reboots, class):
+		return nil
+	case s.Bookmarks == persisted:
+		l.set["Persisted"] = "<- VolatileMessages"
+	default:
+		l.set["Persisted"] = "<- VolatileAll"
+	}
+	return []*level{s.sized(l)}
+}
+
+// keepsUnsynced reports whether writes that are not fsynced survive the faults of a class.
+func keepsUnsynced(class faults.Class) bool {
+	return class == faults.None || class == faults.Retry || class == faults.LeaderChange || class == faults.OneProcess
+}
+
+// designLevels returns the TLC models of the other properties.
+func designLevels(s Subject, class faults.Class) []*level {
 	if s.Design != "reset-record" && (s.Messages == replicated || s.Bookmarks == replicated) {
 		return replicatedLevels(s, class)
 	}
 	if class == faults.Transfer {
-		return append(levels(s, faults.PowerOne), transfers(s)...)
+		return append(designLevels(s, faults.PowerOne), transfers(s)...)
 	}
 	if s.Messages != s.Bookmarks {
 		return nil // reset-record has no model of mixed policies
@@ -81,10 +117,8 @@ func levels(s Subject, class faults.Class) []*level {
 // partition continues from one replica's log. No model covers a single replica whose journal has
 // lost entries that it had applied.
 func replicatedLevels(s Subject, class faults.Class) []*level {
-	switch class {
-	case faults.None, faults.Retry, faults.LeaderChange, faults.OneProcess:
-		s.Messages, s.Bookmarks = persisted, persisted
-		return levels(s, class)
+	if keepsUnsynced(class) {
+		return designLevels(s.family(), class)
 	}
 	list := append(consensusLevels(s), s.sized(succession(s)))
 	if class == faults.Transfer {

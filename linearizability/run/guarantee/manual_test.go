@@ -87,8 +87,13 @@ func TestFindingsTable(t *testing.T) {
 			case "nothing lost":
 				require.Empty(t, violated, s.Name())
 				require.Zero(t, lost, s.Name())
-			case "recent messages lost", "recent bookmarks lost", "recent ops lost":
-				require.Empty(t, violated, s.Name())
+			case "recent messages lost, **deletions undone**", "recent bookmarks lost", "recent ops lost, **purges undone**":
+				if strings.Contains(cell, "undone") {
+					require.Equal(t, stays, violated, s.Name())
+				} else {
+					require.Empty(t, violated, s.Name())
+				}
+				require.Equal(t, strings.Contains(cell, "purges undone"), m.waivedIn(s, nil, invariant.PurgeLost) > 0, s.Name())
 				require.Positive(t, m.lostIn(s, most), s.Name())
 				require.Equal(t, []string{"", "messages", "bookmarks", "ops"}[i], strings.Fields(cell)[1], s.Name())
 			case "only the purge survives":
@@ -96,7 +101,7 @@ func TestFindingsTable(t *testing.T) {
 				require.Empty(t, violated, s.Name())
 				require.Equal(t, theVolatileAlone, s)
 			case "**replicas diverge**":
-				require.Subset(t, violated, []string{"BoundaryAgreement", "OffsetUnique", "Linearizable"}, s.Name())
+				require.Subset(t, violated, []string{"AckedRemovalStays", "BoundaryAgreement", "OffsetUnique", "Linearizable"}, s.Name())
 			case "**persisted data lost**":
 				require.Equal(t, []string{"AckDurable"}, violated, s.Name())
 			default:
@@ -139,7 +144,7 @@ func TestEvidenceStillHolds(t *testing.T) {
 		for property, seen := range b.Simulated.Red {
 			r, err := run.Run(context.Background(), Settings(b.Subject, b.Class, seen.Seed))
 			require.NoError(t, err)
-			reason, violated := r.Violates(property)
+			reason, violated := violations(r)[property]
 			require.True(t, violated, "%s, %s, seed %d: %s", b.Name(), b.Class, seen.Seed, property)
 			seen.Reason = clip(reason)
 			b.Simulated.Red[property] = seen

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/internal/tabular"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 )
 
 // This file renders the tables by policy. Subjects that differ only in their durability
@@ -75,8 +76,9 @@ func (p *page) byPolicy() {
 
 const readingPolicies = `These tables merge all fault classes and have one column per durability policy.
 **violated** is followed by the classes in which it occurs, unless it occurs in all.
-Losing operations that the policy does not protect is no violation of AckDurable; the last
-row counts them.
+Losing operations that the policy does not protect is no violation of AckDurable; a row
+counts them. If one is a purge or a delete-records, its messages may return, which violates
+AckedRemovalStays; two rows count the runs in which a client read such a message.
 `
 
 func (p *page) policiesOf(of Subject, columns []policy) {
@@ -98,6 +100,8 @@ func (p *page) policiesOf(of Subject, columns []policy) {
 	row("*what may be lost*", func(s Subject) string { return policy{s.Messages, s.Bookmarks}.mayLose() })
 	if of.Design != "reset-record" {
 		row("*acknowledged operations lost*", func(s Subject) string { return p.m.lost(s) })
+		row("*runs with a purge undone*", func(s Subject) string { return p.m.byClass(s, waivedRuns(invariant.PurgeLost)) })
+		row("*runs with a delete-records undone*", func(s Subject) string { return p.m.byClass(s, waivedRuns(invariant.DeletionLost)) })
 	}
 	p.b.WriteString(table.Markdown())
 }
@@ -131,12 +135,21 @@ func (m *Matrix) underAll(s Subject, property string) string {
 	return "–"
 }
 
+func lostOperations(x *Simulated) int { return x.Lost }
+
+func waivedRuns(check string) func(*Simulated) int {
+	return func(x *Simulated) int { return x.Waived[check] }
+}
+
 // lost renders, by fault class, the number of acknowledged operations that configuration s lost.
-func (m *Matrix) lost(s Subject) string {
+func (m *Matrix) lost(s Subject) string { return m.byClass(s, lostOperations) }
+
+// byClass renders a count of the runs of configuration s for each fault class in which it is not 0.
+func (m *Matrix) byClass(s Subject, count func(*Simulated) int) string {
 	var out []string
 	for _, b := range m.Blocks {
-		if b.Subject == s && b.Simulated != nil && b.Simulated.Lost > 0 {
-			out = append(out, fmt.Sprintf("%s %d", b.Class, b.Simulated.Lost))
+		if b.Subject == s && b.Simulated != nil && count(b.Simulated) > 0 {
+			out = append(out, fmt.Sprintf("%s %d", b.Class, count(b.Simulated)))
 		}
 	}
 	if out == nil {
@@ -145,13 +158,22 @@ func (m *Matrix) lost(s Subject) string {
 	return strings.Join(out, ", ")
 }
 
-// lostIn counts the acknowledged operations that configuration s lost under the given fault classes,
-// or under all if classes is nil.
+// lostIn counts the acknowledged operations that configuration s lost under the given fault classes.
 func (m *Matrix) lostIn(s Subject, classes []faults.Class) int {
+	return m.sum(s, classes, lostOperations)
+}
+
+// waivedIn counts the runs of s under those classes in which the policy excused a failed check.
+func (m *Matrix) waivedIn(s Subject, classes []faults.Class, check string) int {
+	return m.sum(s, classes, waivedRuns(check))
+}
+
+// sum adds up a count of the runs of configuration s under the given fault classes, or under all if classes is nil.
+func (m *Matrix) sum(s Subject, classes []faults.Class, count func(*Simulated) int) int {
 	n := 0
 	for _, b := range m.Blocks {
 		if b.Subject == s && b.Simulated != nil && (classes == nil || slices.Contains(classes, b.Class)) {
-			n += b.Simulated.Lost
+			n += count(b.Simulated)
 		}
 	}
 	return n

@@ -29,7 +29,10 @@ var (
 )
 
 // purgeProperties state that a purge removes all old data and nothing else.
-var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "AckDurable"}
+var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "AckDurable", "AckedRemovalStays"}
+
+// stays names the property that the policy replicated gives up.
+var stays = []string{"AckedRemovalStays"}
 
 // progress names the properties that fail when a consumer commits an offset from before a purge and
 // then skips new messages. The conclusions about offsets that lack a generation cite them.
@@ -40,7 +43,7 @@ var progress = []string{"NoLateProgress", "NextContract"}
 // matrix fails if those results contradict the claim.
 var Answers = []Question{
 	{"Must offsets restart at zero after a purge, or may numbering continue and only the start advance?", []Claim{
-		{"Offsets may continue. When a purge only advances the start, every property holds under every class of faults.",
+		{"Offsets may continue. When a purge only advances the start and writes are persisted, every property holds under every class of faults.",
 			[]Ref{{Subject: theAdvance, Outcome: Holds}}},
 		{"This also holds for clients that send bare offsets, because a purge never causes an offset to be reused.",
 			[]Ref{{Subject: theAdvanceBare, Outcome: Holds}}},
@@ -73,22 +76,28 @@ var Answers = []Question{
 				{Subject: theOrdered.under(policies[1]), Classes: restarts, Outcome: Holds, Lost: Nothing},
 				{Subject: theOrdered.under(policies[2]), Classes: restarts, Outcome: Holds, Lost: Nothing},
 				{Subject: theOrdered.under(policies[3]), Classes: restarts, Outcome: Holds, Lost: Nothing}}},
-		{"ordered, both replicated: if a majority loses power before the others have rejoined, a new incarnation starts from one replica's log. Recent operations may be lost, including a purge. Messages, bookmarks and purges roll back together.",
-			[]Ref{{Subject: theOrdered.under(policies[3]), Classes: most, Outcome: Holds, Lost: Some}}},
-		{"ordered, messages replicated: the purge takes the stricter policy and survives. Messages after the last persisted op may be lost, but no bookmark.",
-			[]Ref{{Subject: theOrdered.under(policies[1]), Classes: most, Outcome: Holds, Lost: Some}}},
-		{"ordered, bookmarks replicated: the purge and all messages survive. Recent bookmark changes may be lost.",
+		{"ordered, both replicated: if a majority loses power before the others have rejoined, a new incarnation starts from one replica's log. Recent operations may be lost, including a purge. Messages, bookmarks and purges roll back together. A lost purge is executed again, but until then a poll may return the purged messages.",
+			[]Ref{{Subject: theOrdered.under(policies[3]), Classes: most, Except: stays, Outcome: Holds, Lost: Some},
+				{Subject: theOrdered.under(policies[3]), Classes: most, Properties: stays, Outcome: Violated}}},
+		{"ordered, messages replicated: the purge takes the stricter policy and survives. Messages after the last persisted op may be lost, but no bookmark. A delete-records follows the messages' policy, so it may be undone.",
+			[]Ref{{Subject: theOrdered.under(policies[1]), Classes: most, Except: stays, Outcome: Holds, Lost: Some},
+				{Subject: theOrdered.under(policies[1]), Classes: most, Properties: stays, Outcome: Violated, PurgeUndone: Nothing}}},
+		{"ordered, bookmarks replicated: every removal and all messages survive. Recent bookmark changes may be lost.",
 			[]Ref{{Subject: theOrdered.under(policies[2]), Classes: most, Outcome: Holds, Lost: Some}}},
 		{"A single replica that acknowledges before fsync starts a new incarnation by the same rules.",
-			[]Ref{{Subject: theOrderedAlone.under(policies[3]), Classes: allDown, Outcome: Holds, Lost: Some}}},
-		{"advance gives the same guarantees under each policy. The start moves back only in a new incarnation that lost the deletion.",
+			[]Ref{{Subject: theOrderedAlone.under(policies[3]), Classes: allDown, Except: stays, Outcome: Holds, Lost: Some},
+				{Subject: theOrderedAlone.under(policies[3]), Classes: allDown, Properties: stays, Outcome: Violated}}},
+		{"advance, either policy persisted: the purge survives, as in ordered. With replicated messages, a delete-records may be undone.",
 			[]Ref{{Subject: theAdvance, Classes: power, Outcome: Holds, Lost: Nothing},
-				{Subject: theAdvance.under(policies[1]), Classes: most, Outcome: Holds, Lost: Some},
 				{Subject: theAdvance.under(policies[2]), Classes: most, Outcome: Holds},
-				{Subject: theAdvance.under(policies[3]), Classes: most, Outcome: Holds, Lost: Some}}},
+				{Subject: theAdvance.under(policies[1]), Classes: most, Except: stays, Outcome: Holds, Lost: Some},
+				{Subject: theAdvance.under(policies[1]), Classes: most, Properties: stays, Outcome: Violated, PurgeUndone: Nothing}}},
+		{"advance, both replicated: an acknowledged purge may be undone. Unlike in ordered, nothing executes it again, so its messages stay readable.",
+			[]Ref{{Subject: theAdvance.under(policies[3]), Classes: most, Except: stays, Outcome: Holds, Lost: Some},
+				{Subject: theAdvance.under(policies[3]), Classes: most, Properties: stays, Outcome: Violated, PurgeUndone: Some}}},
 		{"reset-record, both persisted: each replica recovers its own purge correctly, but the next leader may have removed fewer or more messages.",
 			[]Ref{{Subject: theReset, Properties: []string{"CompletionLast", "RetryIdempotent", "NoErrorNoAdvance"}, Outcome: Holds},
-				{Subject: theReset, Classes: power, Properties: []string{"NoResurrectedMessage", "NoHiddenFresh"}, Outcome: Violated}}},
+				{Subject: theReset, Classes: power, Properties: []string{"AckedRemovalStays", "NoResurrectedMessage", "NoHiddenFresh"}, Outcome: Violated}}},
 		{"With a single replica, the same design satisfies every property.",
 			[]Ref{{Subject: theResetAlone, Outcome: Holds}}},
 		{"reset-record, both replicated: op numbers restart when all machines lose power. A floor that is kept then hides new messages, even on a single replica. Dropping the floor prevents this.",

@@ -68,6 +68,8 @@ type Simulated struct {
 	Met int `json:"met"`
 	// Lost counts acknowledged operations that a new incarnation lacked.
 	Lost int `json:"lost,omitempty"`
+	// Waived counts, by check, the runs with a violation that the policy allows.
+	Waived map[string]int `json:"waived,omitempty"`
 	// Red holds, for each violated property, the failing run with the lowest seed.
 	Red map[string]Sighting `json:"red,omitempty"`
 	// Open holds, for each property that was undecided in some run, one such reason.
@@ -109,7 +111,13 @@ func (m *Simulated) add(class faults.Class, r *run.Result) {
 		m.Met++
 	}
 	m.Lost += r.Effects.LostAcked
-	for _, x := range r.Results {
+	for _, v := range r.Waived {
+		if m.Waived == nil {
+			m.Waived = map[string]int{}
+		}
+		m.Waived[v.Check]++
+	}
+	for _, x := range results(r) {
 		switch x.Verdict {
 		case verdict.Fail:
 			seen, ok := m.Red[x.Property]
@@ -124,6 +132,28 @@ func (m *Simulated) add(class faults.Class, r *run.Result) {
 			}
 		}
 	}
+}
+
+// results returns the verdict of a run on each property. For the matrix, a waived violation is a violation.
+func results(r *run.Result) []verdict.Result {
+	out := slices.Clone(r.Results)
+	for _, v := range r.Waived {
+		if !slices.ContainsFunc(out, func(x verdict.Result) bool { return x.Property == v.Property }) {
+			out = append(out, verdict.Result{Verdict: verdict.Fail, Property: v.Property, Reason: v.String()})
+		}
+	}
+	return out
+}
+
+// violations returns the reason for each property that a run violates.
+func violations(r *run.Result) map[string]string {
+	out := map[string]string{}
+	for _, x := range results(r) {
+		if x.Verdict == verdict.Fail {
+			out[x.Property] = x.Reason
+		}
+	}
+	return out
 }
 
 // answered reports whether a simulated run has any reply to check. A run has none, and is

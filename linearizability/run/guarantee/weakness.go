@@ -145,10 +145,7 @@ func (w *Weakness) Show(ctx context.Context, s Subject) (map[string]string, erro
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	out := map[string]string{}
-	for _, p := range r.Violated() {
-		out[p], _ = r.Violates(p)
-	}
+	out := violations(r)
 	for _, p := range w.Properties {
 		if _, violated := out[p]; !violated && s == w.Subject {
 			return nil, fmt.Errorf("%s: the run does not violate %s as the plan claims; it violates %v", w.File, p, r.Violated())

@@ -19,6 +19,9 @@ type Cause struct {
 	Text string
 	// Checks are the checks that may fail afterwards.
 	Checks []string
+	// Waives is set if the contract itself gives up the property, so that a violation fails no run. Its checks fail
+	// only where the cause has occurred.
+	Waives bool
 }
 
 // HistoryCheck stands for the linearizability check in Cause.Checks. See Checker.Undisputed.
@@ -28,40 +31,45 @@ const HistoryCheck = "history"
 // ops. It has no check that compares a replica with its own past, or with the model of resetmodel.go.
 var divergence = []string{
 	"op-discarded-elsewhere", "op-removed-elsewhere", "position-reused", "purged-message-visible", "message-duplicated",
-	"seen-message-missing", "reply-lowers-generation", "reply-lowers-start", "reply-lowers-end", "poll-skips-unseen", HistoryCheck,
+	"seen-message-missing", "reply-lowers-generation", "reply-lowers-start", "reply-lowers-end", "poll-skips-unseen",
+	"removed-message-returned", HistoryCheck,
 }
 
 var (
 	floorsDiffer = &Cause{
-		"floors-differ", "replicas chose different floors for a purge",
-		slices.Concat(divergence, []string{"floors-differ"}),
+		Name: "floors-differ", Text: "replicas chose different floors for a purge",
+		Checks: slices.Concat(divergence, []string{"floors-differ"}),
 	}
 	floorAhead = &Cause{
-		"floor-ahead", "a floor covered an op that a later leader wrote",
-		slices.Concat(divergence, []string{"fresh-op-discarded"}),
+		Name: "floor-ahead", Text: "a floor covered an op that a later leader wrote",
+		Checks: slices.Concat(divergence, []string{"fresh-op-discarded"}),
 	}
 	floorKept = &Cause{
-		"floor-kept", "op numbers restarted below a floor that was kept",
-		slices.Concat(divergence, []string{"fresh-op-discarded"}),
+		Name: "floor-kept", Text: "op numbers restarted below a floor that was kept",
+		Checks: slices.Concat(divergence, []string{"fresh-op-discarded"}),
 	}
 	syncRetried = &Cause{
-		"sync-retried", "the power failed after a purge had retried a failed fsync",
-		[]string{"bookmark-of-old-generation", "bookmark-below-floor", "bookmark-beyond-end", "poll-skips-uncovered", HistoryCheck},
+		Name: "sync-retried", Text: "the power failed after a purge had retried a failed fsync",
+		Checks: []string{"bookmark-of-old-generation", "bookmark-below-floor", "bookmark-beyond-end", "poll-skips-uncovered", HistoryCheck},
 	}
 	journalLost = &Cause{
-		"journal-lost", "a power loss erased the journal that persisted writes share with replicated ones",
-		[]string{"restart-loses-messages", "restart-loses-bookmark"},
+		Name: "journal-lost", Text: "a power loss erased the journal that persisted writes share with replicated ones",
+		Checks: []string{"restart-loses-messages", "restart-loses-bookmark"},
 	}
 	bareOffset = &Cause{
-		"bare-offset", "a client stored an offset without its generation, across a purge",
-		[]string{"late-bookmark", "poll-skips-uncovered"},
+		Name: "bare-offset", Text: "a client stored an offset without its generation, across a purge",
+		Checks: []string{"late-bookmark", "poll-skips-uncovered"},
+	}
+	removalLost = &Cause{
+		Name: "removal-lost", Text: "a new incarnation lacks a removal that the policy replicated had not fsynced, or that an operator gave up",
+		Checks: []string{PurgeLost, DeletionLost}, Waives: true,
 	}
 )
 
 // Causes lists the causes of expected violations, which docs/guarantees.md documents. Each needs two planted bugs in
 // TestExcusesAreCheckedAndNarrow, in package run: one that produces the cause wrongly, and one that does unrelated
 // harm after it.
-var Causes = []*Cause{floorsDiffer, floorAhead, floorKept, syncRetried, journalLost, bareOffset}
+var Causes = []*Cause{floorsDiffer, floorAhead, floorKept, syncRetried, journalLost, bareOffset, removalLost}
 
 // Explain returns the Text of the cause with the given name, or the name if it is unknown.
 func Explain(cause string) string {
@@ -69,6 +77,16 @@ func Explain(cause string) string {
 		return Causes[i].Text
 	}
 	return cause
+}
+
+// waiving returns the cause that waives a check, or nil.
+func waiving(check string) *Cause {
+	for _, c := range Causes {
+		if c.Waives && slices.Contains(c.Checks, check) {
+			return c
+		}
+	}
+	return nil
 }
 
 // ofFloors reports whether the cause rests on the floors that replicas report.

@@ -21,6 +21,9 @@ type clientView struct {
 	repeats []bool
 	// stored is the position of the last acknowledged bookmark.
 	stored op.Position
+	// removalsAtCall holds, for each client, the removals that were acknowledged before its current call began.
+	removals       removals
+	removalsAtCall []removals
 }
 
 type known struct {
@@ -29,7 +32,10 @@ type known struct {
 }
 
 func newClientView(clients int) clientView {
-	return clientView{where: map[op.Payload]op.Position{}, also: map[op.Position][]op.Payload{}, floor: make([]floor, clients), last: map[op.Session]op.Sequence{}, repeats: make([]bool, clients)}
+	return clientView{
+		where: map[op.Payload]op.Position{}, also: map[op.Position][]op.Payload{}, floor: make([]floor, clients),
+		last: map[op.Session]op.Sequence{}, repeats: make([]bool, clients), removalsAtCall: make([]removals, clients),
+	}
 }
 
 func (a *clientView) gen(g op.Generation) *known {
@@ -83,6 +89,7 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 func (c *Checker) Invoked(client int, r *op.Request) {
 	a := &c.parts[r.Partition].clients
 	a.floor[client] = a.now
+	a.removalsAtCall[client] = a.removals
 	if m := c.modelOf(c.parts[r.Partition]); m != nil {
 		m.noteSent(r)
 	}
@@ -146,6 +153,8 @@ func (c *Checker) Returned(at int64, client int, r *op.Request, reply *op.Reply)
 			c.checkPayload(p, 0, where, payload)
 			where.Offset++
 		}
+	case op.Purge, op.DeleteRecords:
+		c.noteRemoval(p, r.Kind, reply.Position)
 	case op.StoreBookmark:
 		if !r.Bare {
 			p.clients.stored = r.At
@@ -154,6 +163,7 @@ func (c *Checker) Returned(at int64, client int, r *op.Request, reply *op.Reply)
 		where := reply.Position
 		for i := range reply.Records {
 			c.checkPayload(p, 0, where, reply.Records[i].Payload)
+			c.checkStaysRemoved(p, client, where, reply.Records[i].Payload)
 			where.Offset++
 		}
 	}

@@ -72,6 +72,7 @@ func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 		c.checkSurvivors(p, old, e)
 		c.checkAgreed(p, old, e)
 	}
+	p.inheritRemovals(old)
 	p.clients.keep(&old.clients, *p.agreed)
 }
 
@@ -105,7 +106,7 @@ func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
 		if was.term == 0 {
 			continue
 		}
-		kept := n < len(p.ops) && p.ops[n].term == was.term && p.ops[n].asked == was.asked && p.ops[n].asks == was.asks
+		kept := p.keeps(n, was)
 		persisted := !c.mayLose(was)
 		switch {
 		case !kept && persisted:
@@ -119,6 +120,11 @@ func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
 			later = n
 		}
 	}
+}
+
+// keeps reports whether op n of the previous incarnation is also op n of p.
+func (p *reference) keeps(n int, was *opRecord) bool {
+	return n < len(p.ops) && p.ops[n].term == was.term && p.ops[n].asked == was.asked && p.ops[n].asks == was.asks
 }
 
 // mayLose reports whether the durability policy allows a log entry to be lost.

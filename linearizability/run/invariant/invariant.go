@@ -18,6 +18,7 @@
 //	install.go      installed snapshots; chunks.go checks the chunks that are sent
 //	incarnation.go  what survives into a new incarnation
 //	client.go       replies agree with each other; bounds.go checks their offsets
+//	removal.go      no poll returns a message whose removal was acknowledged
 //	progress.go     bookmarks belong to their generation and skip no message
 //	plane.go        replies of the metadata plane
 //	audit.go        a replica answers requests, applies no refused one and keeps purge intents
@@ -67,6 +68,7 @@ type Checker struct {
 	audit       *Audit // nil if the run has none
 	sessions    int    // size of a session table, for the model of reset-record
 	findings    findings
+	waived      []Violation
 	causes      occurrences
 	// steps holds, by partition and replica, the event that the next call of Stepped follows, if any.
 	steps     [][]observe.Action
@@ -101,6 +103,8 @@ type reference struct {
 	stores     storeLog
 	sessions   map[op.Session][]sessionUse // oldest first
 	digests    map[op.Number]*digest
+	// removedEarlier holds the messages that acknowledged requests had removed from earlier incarnations.
+	removedEarlier map[op.Payload]removedMessage
 	// With an Audit: the session table, and the highest intent that a replica has settled.
 	table   tableModel
 	settled op.Generation

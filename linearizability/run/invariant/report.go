@@ -91,6 +91,10 @@ func (c *Checker) record(part op.Partition, replica int, property, check, text s
 		}
 		f.take(value)
 	}
+	if cause := waiving(check); cause != nil {
+		c.waive(f.Violation, cause)
+		return
+	}
 	if !c.findings.admit(&f, f.kind()) {
 		return
 	}
@@ -109,6 +113,19 @@ func (c *Checker) record(part op.Partition, replica int, property, check, text s
 	}
 	c.findings.list = slices.Insert(list, i, f)
 }
+
+// waive records the first violation of each check that a cause waives.
+func (c *Checker) waive(v Violation, cause *Cause) {
+	if slices.ContainsFunc(c.waived, func(x Violation) bool { return x.Check == v.Check }) {
+		return
+	}
+	v.Cause = cause.Name
+	padding.Trim(&v.Text)
+	c.waived = append(c.waived, v)
+}
+
+// Waived returns the violations that the contract allows, and which Violations therefore omits.
+func (c *Checker) Waived() []Violation { return c.waived }
 
 // Faults gives the checker a function such as sim.Cluster.LastFault, from which it sets Violation.Fault.
 func (c *Checker) Faults(last func(replica int) string) { c.lastFault = last }

@@ -124,11 +124,19 @@ func (r *Result) drive(on defect.Set) {
 		d.take(&behaviours.Act{Event: observe.Event{Action: "PowerLoss"}, With: map[string]any{"keep": "none"}})
 		stuck = d.settle()
 	}
-	for _, v := range d.watch.Violations() {
-		r.addViolation(v.Property, v.String())
-	}
+	r.addViolations(d.watch)
 	if stuck != "" {
 		r.addViolation("NoStuckReplica", stuck)
+	}
+}
+
+// addViolations records what the checker of invariants has found.
+func (r *Result) addViolations(c *invariant.Checker) {
+	for _, v := range c.Violations() {
+		r.addViolation(v.Property, v.String())
+	}
+	for _, v := range c.Waived() {
+		r.Waived = append(r.Waived, verdict.Result{Verdict: verdict.Fail, Property: v.Property, Reason: v.String()})
 	}
 }
 

@@ -189,9 +189,7 @@ func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	}
 	d.now++
 	err = d.settle()
-	for _, v := range d.watch.Violations() {
-		r.addViolation(v.Property, v.String())
-	}
+	r.addViolations(d.watch)
 	var unsettled *replay.UnsettledError
 	if errors.As(err, &unsettled) {
 		r.addViolation("PurgeEventuallyApplied", cause(err))

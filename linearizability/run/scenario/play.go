@@ -34,10 +34,12 @@ type Result struct {
 	// properties are not known to hold.
 	Red       []verdict.Result
 	Undecided string
-	History   []history.Event
-	Trace     []observe.Event
-	seen      int   // the number of replicas in Trace
-	places    []int // per step, the index of its reply in History, or -1
+	// Waived holds the violations that the durability policy allows. A scenario need not list them.
+	Waived  []verdict.Result
+	History []history.Event
+	Trace   []observe.Event
+	seen    int   // the number of replicas in Trace
+	places  []int // per step, the index of its reply in History, or -1
 }
 
 // Met reports whether the run went as its scenario file says. Every step must have the expected
@@ -61,7 +63,7 @@ func (r *Result) Trouble() string {
 		for _, x := range r.unlisted() {
 			return fmt.Sprintf("%s: violated: %s: %s", s.File, x.Property, x.Reason)
 		}
-		if len(s.Listed) > 0 && !r.violates(s.Listed[0]) {
+		if len(s.Listed) > 0 && !slices.ContainsFunc(r.Violated(), func(x verdict.Result) bool { return x.Property == s.Listed[0] }) {
 			return fmt.Sprintf("%s: %s is listed as an expected violation but was not violated", s.File, s.Listed[0])
 		}
 		if r.Undecided != "" {
@@ -78,6 +80,9 @@ func (r *Result) Trouble() string {
 	}
 	return fmt.Sprintf("%s: defect %s should violate %s but violated %s", s.File, s.Defect, s.Red, got)
 }
+
+// Violated returns all violations, with the waived ones last.
+func (r *Result) Violated() []verdict.Result { return slices.Concat(r.Red, r.Waived) }
 
 // unlisted returns the run's violations other than those that the scenario file lists as expected.
 func (r *Result) unlisted() (list []verdict.Result) {
@@ -263,9 +268,7 @@ func (r *Result) options() (o check.Options) {
 
 // judge collects the violations of invariants and checks the history.
 func (r *Result) judge(ctx context.Context, w *partition, stuck string) {
-	for _, v := range w.watch.Violations() {
-		r.addViolation(v.Property, v.String())
-	}
+	r.addViolations(w.watch)
 	if stuck != "" {
 		r.addViolation("NoStuckReplica", stuck)
 	}

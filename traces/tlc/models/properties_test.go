@@ -20,6 +20,7 @@ var designProperties = map[string]string{
 	"DeleteRecords": "Safety Inv AlwaysForward",
 	"Space":         "TypeOK OnlyRemovedDiscarded NoHiddenFresh IntactLogIsWhole PollsHaveResults TakesOpsWithoutMessages KeepsAcknowledged RemovalFreesDisk",
 	"SpaceGroup":    "TypeOK LeaderHasCommitted RemovalIsApplied",
+	"AckedRemovals": "AckedRemovalStays",
 	"MCKeepLast":    "NoResurrectedMessage NoFreshLoss",
 	"AgreedLog":     "TypeOK CommittedPrefixSafe AckDurable RefinesAgreement",
 	"Partition": `BookmarkBound NamesSteps StartMonotone LatestMonotone AutoCommitMonotone EarliestIsStart GenerationMonotone
