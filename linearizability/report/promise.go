@@ -70,6 +70,13 @@ var promises = map[string]string{
 	"OnlyRemovedDiscarded":    "A replica discards only messages below a committed removal.",
 	"RemovalFreesDisk":        "Once a committed removal leaves messages that fit, every replica catches up and frees the others.",
 
+	"MarkersExpire":    "In the end, the cleaner removes every tombstone and marker that precedes the open transactions.",
+	"NoAbortedRead":    "No replica serves an aborted value as committed.",
+	"NoHiddenCommit":   "No replica takes a committed value for an aborted one.",
+	"NoLostKey":        "A key that is not deleted has its last committed value on every replica.",
+	"NoResurrectedKey": "A deleted key has no value on any replica.",
+	"NoStuckReader":    "Only a transaction that is open holds up a reader of committed records.",
+
 	"AppendAfterReplySurvives": "An append that is sent after a purge's reply survives that purge.",
 	"EveryReplicaPurges":       "Once the restarts have ended, every replica has purged.",
 	"GroupRecovers":            "Once the restarts have ended, every op commits and every replica serves.",

@@ -20,6 +20,7 @@ var designProperties = map[string]string{
 	"DeleteRecords": "Safety Inv AlwaysForward",
 	"Space":         "TypeOK OnlyRemovedDiscarded NoHiddenFresh IntactLogIsWhole PollsHaveResults TakesOpsWithoutMessages KeepsAcknowledged RemovalFreesDisk",
 	"SpaceGroup":    "TypeOK LeaderHasCommitted RemovalIsApplied",
+	"Compaction":    "TypeOK NoResurrectedKey NoLostKey NoAbortedRead NoHiddenCommit NoStuckReader MarkersExpire",
 	"AckedRemovals": "AckedRemovalStays",
 	"MCKeepLast":    "NoResurrectedMessage NoFreshLoss",
 	"AgreedLog":     "TypeOK CommittedPrefixSafe AckDurable RefinesAgreement",
