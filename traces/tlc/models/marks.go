@@ -52,7 +52,10 @@ func (k *mark) missed() bool { return k.tried && k.reachedBy == "" }
 
 // reachMarks finds out which of the marks the passing models reach. After an error, those that are not reached count as untried.
 func (p *Plan) reachMarks(ctx context.Context, tool tlc.Tool, o Options, marks []*mark, outcomes []Outcome) error {
-	passed := slices.DeleteFunc(slices.Clone(outcomes), func(o Outcome) bool { return o.Verdict != tlc.Pass })
+	// A sample that misses one of its situations is undecided, but TLC has evaluated it to its end.
+	passed := slices.DeleteFunc(slices.Clone(outcomes), func(o Outcome) bool {
+		return o.Verdict != tlc.Pass && (o.Sample == nil || o.Sample.Situations == nil)
+	})
 	for _, k := range marks {
 		inside := func(c tlc.ExpressionCount) bool { return c.Count > 0 && k.Contains(c.Span) }
 		if i := slices.IndexFunc(passed, func(o Outcome) bool { return slices.ContainsFunc(o.Result.Expressions, inside) }); i >= 0 && k.kind == evaluated {
