@@ -22,7 +22,7 @@ import (
 // the checks to see whether any of them fails, and caches the results.
 type Asker struct {
 	root         string
-	hints        map[string]string // see parseHints
+	rows         map[string]string // of the stored report; see parseRows
 	texts, paths map[string]string // by module
 	// checks lists the cross-checks, those that read the fewest modules first, and then the
 	// models, the cheapest first.
@@ -46,7 +46,7 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 		return nil, fmt.Errorf("guards: %w", err)
 	}
 	if page, err := os.ReadFile(filepath.Join(root, "linearizability", "selfcheck", "guards", "testdata", "mutations.md")); err == nil {
-		a.hints = parseHints(string(page))
+		a.rows = parseRows(string(page))
 	}
 	checks, err := a.allChecks(list)
 	if err != nil {

@@ -24,6 +24,7 @@ var (
 	which    = flag.String("guards", "Recovery", "guards to mutate: each (per module, until one is detected), all, or module names")
 	pageFile = flag.String("guards-page", "", "file for the table")
 	cacheDir = flag.String("guards-kept", "", "directory for cached results")
+	update   = flag.Bool("update", false, "remove the outdated rows of testdata/mutations.md, and count the guards again")
 )
 
 func newAsker(t *testing.T, kept string) *Asker {
@@ -99,6 +100,17 @@ func testListed(t *testing.T, a *Asker, of map[string][]Guard) {
 	}
 }
 
+// The stored report describes today's guards and checks.
+func testPageIsCurrent(t *testing.T, a *Asker, of map[string][]Guard) {
+	const file = "testdata/mutations.md"
+	if *update {
+		require.NoError(t, os.WriteFile(file, []byte(a.Page(of)), 0o666))
+	}
+	stored, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, a.Page(of), string(stored), "run this test with -update")
+}
+
 // Each SIM*.tla module has a check that replays the module's behaviours on the implementation. That
 // check is a Go test, and the workspace in which mutations are tested has a directory to run it in.
 func testReplays(t *testing.T, a *Asker) {
@@ -123,6 +135,7 @@ func TestAsker(t *testing.T) {
 	suite.Integration(t)
 	a, of := asker(t, t.TempDir()) // takes seconds
 	t.Run("listed", func(t *testing.T) { testListed(t, a, of) })
+	t.Run("page", func(t *testing.T) { testPageIsCurrent(t, a, of) })
 	t.Run("replays", func(t *testing.T) { testReplays(t, a) })
 	t.Run("order", func(t *testing.T) { testTiesThatReadTheLeastComeFirst(t, a) })
 }

@@ -3,7 +3,9 @@ package guards
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"purgelab/internal/excerpt"
@@ -11,7 +13,7 @@ import (
 )
 
 // Page renders the mutation-testing report testdata/mutations.md: a summary for each TLA+ module,
-// and the result of every mutation that has been tried.
+// and the result of every mutation that has been tried, now or according to the stored report.
 func (a *Asker) Page(guards map[string][]Guard) string {
 	page := fmt.Sprintf(`# Guard mutations
 
@@ -30,6 +32,9 @@ cross-checks have missed %d. The search starts with the guard and check recorded
 without it. GUARDS=all mutates every guard, and GUARDS=Ordered,Advance every guard of those modules. Results are
 cached until a check's inputs change. One detected mutation says little about the other guards of a module.
 
+A row gives the result of the last time that its mutation was tried, and stays while its guard and its checks exist.
+After an edit of the specification, TestAsker fails until it is run with -update, which removes the other rows and counts the guards again.
+
 `, maxSeconds, chunkSize)
 	summary := tabular.Table{Header: []string{"module", "guards", "mutated", "detected by cross-checks", "by models", "cannot be evaluated", "not detected"}}
 	details := tabular.Table{Header: detailsHeader}
@@ -39,6 +44,9 @@ cached until a check's inputs change. One detected mutation says little about th
 		for i := range guards[m] {
 			g := &guards[m][i]
 			x := a.Answer(g)
+			if x.Asked == 0 {
+				x = a.recorded(g)
+			}
 			n.add(&x)
 			total.add(&x)
 			if x.Asked > 0 {
@@ -88,22 +96,43 @@ func (g *Guard) cells() []string {
 	return []string{g.Module, g.Name, "`" + excerpt.Line(g.Text, 90) + "`", string(g.Change)}
 }
 
-// parseHints reads an earlier mutation report, and returns the check that detected each mutation,
-// keyed by the Markdown cells that identify the mutation. These hints only decide which check runs
-// first.
-func parseHints(page string) map[string]string {
-	hints := map[string]string{}
+// parseRows reads an earlier mutation report, and returns the result of each mutation, keyed by the
+// Markdown cells that identify the mutation.
+func parseRows(page string) map[string]string {
+	rows := map[string]string{}
 	for _, t := range tabular.ParseTables(page) {
 		if !slices.Equal(t.Header, detailsHeader) {
 			continue
 		}
 		for _, row := range t.Rows {
-			if name, _, ok := strings.Cut(row[4], ": "); ok {
-				hints[tabular.MarkdownRow(row[:4])] = name
-			}
+			rows[tabular.MarkdownRow(row[:4])] = row[4]
 		}
 	}
-	return hints
+	return rows
+}
+
+var reUndetected = regexp.MustCompile(`^none of (\d+)(?:; ` + unevaluable + `: (\d+))?`)
+
+// recorded returns the stored report's result for mutation g. It is empty if the report has none, or if a check
+// that gave it no longer exists. Checks that have been added count as not run.
+func (a *Asker) recorded(g *Guard) Answer {
+	text := a.rows[tabular.MarkdownRow(g.cells())]
+	if match := reUndetected.FindStringSubmatch(text); match != nil {
+		var x Answer
+		x.Asked, _ = strconv.Atoi(match[1])
+		x.Senseless, _ = strconv.Atoi(match[2]) // 0 if the group is absent
+		x.Left = a.detectors(g, Tie) + a.detectors(g, Model) - x.Asked
+		if x.Left < 0 {
+			return Answer{}
+		}
+		return x
+	}
+	name, says, _ := strings.Cut(text, ": ")
+	c := a.detector(name, g)
+	if c == nil {
+		return Answer{}
+	}
+	return Answer{Kind: c.kind, By: name, Says: says, Asked: 1}
 }
 
 // describe formats the result for mutation g of the TLA+ specification, for the report. It names the

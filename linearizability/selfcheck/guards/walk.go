@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"purgelab/internal/batch"
-	"purgelab/internal/tabular"
 )
 
 // chunkSize is how many mutations of one TLA+ module are tested as a batch. The tests that compare
@@ -114,8 +113,13 @@ func (a *Asker) tryUntilDetected(list []Guard, ask tryFunc) error {
 func (a *Asker) lastDetector(g *Guard) *check {
 	name, ok := a.results.Get(detectorKey(g))
 	if !ok {
-		name = a.hints[tabular.MarkdownRow(g.cells())]
+		name = a.recorded(g).By
 	}
+	return a.detector(name, g)
+}
+
+// detector returns the named check, or nil if it does not exist or cannot detect mutation g.
+func (a *Asker) detector(name string, g *Guard) *check {
 	i := slices.IndexFunc(a.checks, func(c check) bool { return c.name == name && c.canDetect(g) })
 	if i < 0 {
 		return nil

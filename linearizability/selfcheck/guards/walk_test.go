@@ -152,9 +152,24 @@ func TestCheckThatFailsWithoutAMutation(t *testing.T) {
 // not trusted.
 func TestPageIsAHint(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Tie, "one"}, failure{Model, "five"})
-	a.hints = parseHints("| module | definition | guard | mutation | detected by |\n|---|---|---|---|---|\n" +
+	a.rows = parseRows("| module | definition | guard | mutation | detected by |\n|---|---|---|---|---|\n" +
 		"| Toy | A | `four` | dropped | check of five: it failed |\n| Toy | A | `five` | dropped | check of five: it failed |\n")
 	require.Equal(t, []string{"check of five: four", "check of five: five", "check of five: nothing"}, asked(t, a, list, false))
+}
+
+// The report keeps the rows of mutations that were not tried again, unless their guard or their checks have changed.
+func TestPageDropsOutdatedRows(t *testing.T) {
+	a, list := toy(t, t.TempDir(), nil, failure{Tie, "one"}, failure{Model, "five"})
+	const (
+		detected   = "| Toy | A | `five` | dropped | check of five: it failed |\n"
+		undetected = "| Toy | A | `four` | dropped | none of 1; not run: 1 |\n"
+		outdated   = "| Toy | A | `gone` | dropped | check of five: it failed |\n" +
+			"| Toy | A | `one` | dropped | removed check: it failed |\n" +
+			"| Toy | A | `two` | dropped | none of 7 |\n"
+		header = "| module | definition | guard | mutation | detected by |\n|---|---|---|---|---|\n"
+	)
+	a.rows = parseRows(header + detected + undetected + outdated)
+	require.Equal(t, parseRows(header+detected+undetected), parseRows(a.Page(map[string][]Guard{"Toy": list})))
 }
 
 // A mutation that TLC cannot evaluate is neither detected nor undetected.
