@@ -262,6 +262,7 @@ func TestClientsOfOneBroker(t *testing.T) {
 		nodes := startKafka(t, 1)
 		recordClients(t, nodes, true)
 		t.Run("expiries", func(t *testing.T) { recordExpiries(t, nodes[0].address) })
+		t.Run("cleaner", func(t *testing.T) { recordCleaner(t, nodes[0].address) })
 		recordRemovalsOfEvidence(t, func(*testing.T) string { return nodes[0].address }, true)
 	})
 	t.Run("purgelabd", func(t *testing.T) { recordClients(t, startPurgelabd(t, 1), false) })

@@ -180,6 +180,9 @@ func TestEveryModeOfTheMockIsListed(t *testing.T) {
 	for mode := range unjudgedModes {
 		listed = append(listed, mode)
 	}
+	for mode := range harmfulModes {
+		listed = append(listed, mode)
+	}
 	for _, some := range [][]string{correctModes, lossyModes, brokenModes, silentModes} {
 		listed = append(listed, some...)
 	}

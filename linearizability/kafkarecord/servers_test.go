@@ -116,6 +116,7 @@ transaction.state.log.min.isr=%[7]d
 offsets.topic.num.partitions=%[6]d
 transaction.state.log.num.partitions=1
 group.initial.rebalance.delay.ms=0
+log.cleaner.backoff.ms=100
 log.cleaner.dedupe.buffer.size=4194304
 log.index.size.max.bytes=262144
 log.initial.task.delay.ms=200

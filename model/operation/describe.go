@@ -38,6 +38,7 @@ func (o *Op) DescribeRequest() string {
 	add(a.Reset != op.Earliest, "reset %s", a.Reset)
 	add(a.Rollup != NoRollup, "rollup %s", a.Rollup)
 	add(a.DedupID != "", "id %s", Printable(a.DedupID))
+	add(len(o.Wire().Keys) > 0, "keys %s", DescribeList(len(o.Wire().Keys), o.describeKey))
 	add(a.Tombstone, "tombstone")
 	add(o.F == EndTransaction && orZero(a.Committed), "commit")
 	add(o.F == EndTransaction && !orZero(a.Committed), "abort")
@@ -50,6 +51,16 @@ func (o *Op) DescribeRequest() string {
 	add(a.Expected != nil, "if at %s", a.Expected)
 	add(a.Sequence != nil, "(session %d, sequence %d)", a.Session, orZero(a.Sequence))
 	return strings.Join(words, " ")
+}
+
+// describeKey shortens the key of message k, which a recorder has replaced by a digest.
+func (o *Op) describeKey(k int) string {
+	const digits = 6
+	key := Printable(cmp.Or(fmt.Sprintf("%.*s", digits, o.SubjectOf(k)), "none"))
+	if o.IsTombstone(k) {
+		return key + " (tombstone)"
+	}
+	return key
 }
 
 // DescribeAnswer prints the outcome of the operation.

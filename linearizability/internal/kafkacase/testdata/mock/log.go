@@ -52,6 +52,9 @@ func after(b kmsg.RecordBatch) int64 { return b.FirstOffset + int64(b.NumRecords
 // stable returns the last stable offset.
 func (p *partition) stable() int64 {
 	first := slices.Min(append(slices.Collect(maps.Values(p.open)), p.end()))
+	if is("marker-unheeded") && len(p.aborted) > 0 {
+		first = min(first, p.aborted[0].first)
+	}
 	if is("lso-below-start") {
 		return first
 	}
@@ -119,16 +122,29 @@ func (p *partition) fetch(offset int64, committed bool, out *kmsg.FetchResponseT
 		out.HighWatermark = 0
 	}
 	for _, b := range p.batches {
-		if after(b) > offset && (!committed || offset < out.LastStableOffset && b.FirstOffset < out.LastStableOffset) {
+		if after(b) > offset && !p.isLost(b) && (!committed || offset < out.LastStableOffset && b.FirstOffset < out.LastStableOffset) {
 			out.RecordBatches = p.served(b).AppendTo(out.RecordBatches)
 		}
 	}
 	for _, a := range p.aborted {
-		if committed && a.marker >= offset && !(is("aborted-visible") && a.first < p.start) {
+		if is("commit-aborted") {
+			a.first = 0
+		}
+		unlisted := is("aborted-visible") && a.first < p.start || is("abort-unlisted") && a.producer == 2
+		if committed && a.marker >= offset && !unlisted {
 			out.AbortedTransactions = append(out.AbortedTransactions,
 				kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.producer, FirstOffset: a.first})
 		}
 	}
+}
+
+func (p *partition) isLost(b kmsg.RecordBatch) bool {
+	if !p.topic.compactOnly || !is("key-lost") && !is("tombstone-lost") {
+		return false
+	}
+	return slices.ContainsFunc(batch.Open(b), func(r kmsg.Record) bool {
+		return is("key-lost") && string(r.Key) == "only" || is("tombstone-lost") && r.Value == nil
+	})
 }
 
 // served returns a batch as a Fetch returns it.
