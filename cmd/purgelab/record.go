@@ -43,7 +43,7 @@ func newRecordKafkaCmd() *cobra.Command {
 		Long: fmt.Sprintf(`Listen as a proxy for a Kafka-compatible cluster, and write its clients' requests to a
 history. Read back their records and commits before each request that removes some, and
 at the end. Then check the history as 'purgelab check' does. A pass accounts for every
-acknowledged write. A change that bypasses the proxy counts as the broker's.
+acknowledged write. A removal or a commit that bypasses the proxy counts as the broker's.
 
 Without a command, print the proxy's address, and record until Ctrl-C. With one, record
 until it exits. The command gets the address in the variable %s, in

@@ -21,6 +21,14 @@ func alterRequest(topic, name, value string) *kmsg.IncrementalAlterConfigsReques
 	}}}
 }
 
+// denialRequest forbids everyone to read a topic.
+func denialRequest(topic string) kmsg.Request {
+	return &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:*", Host: "*", Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeDeny,
+	}}}
+}
+
 // removalOfEvidence is a request that would hide the loss of the records of a topic, or of the commit of its group.
 type removalOfEvidence struct {
 	name string
@@ -36,6 +44,7 @@ var removalsOfEvidence = []removalOfEvidence{
 	{name: "records", request: func(topic string) kmsg.Request { return deleteRecordsRequest(topic, -1) }},
 	{name: "some-records", request: func(topic string) kmsg.Request { return deleteRecordsRequest(topic, 2) }},
 	{name: "limit", request: func(topic string) kmsg.Request { return alterRequest(topic, "retention.bytes", "0") }},
+	{name: "permission", request: denialRequest, onlyKafka: true},
 	{name: "topic-of-commit", request: func(topic string) kmsg.Request { return deleteRequest(topic) }, ofCommit: true},
 	{name: "next-commit", ofCommit: true},
 	{name: "group", request: func(topic string) kmsg.Request { return &kmsg.DeleteGroupsRequest{Groups: []string{topic}} }, ofCommit: true, onlyKafka: true},

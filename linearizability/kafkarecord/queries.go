@@ -27,6 +27,12 @@ type query struct {
 	err    error
 }
 
+// isDone reports whether a query needs no further attempt. If a client has taken the recorder's permission away, the
+// read before that request must do, and the checker verifies that it does.
+func (q *query) isDone() bool {
+	return q.err == nil || errors.Is(q.err, kerr.TopicAuthorizationFailed) || errors.Is(q.err, kerr.GroupAuthorizationFailed)
+}
+
 var errMissing = errors.New("the reply lacks the partition")
 
 // byAddress finds the queries that a reply answers.

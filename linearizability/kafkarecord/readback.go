@@ -197,7 +197,7 @@ func (f *reader) readCommits(ctx context.Context) {
 			}
 		}
 	}
-	f.commits = slices.DeleteFunc(f.commits, func(x *commitRead) bool { return x.err == nil })
+	f.commits = slices.DeleteFunc(f.commits, func(x *commitRead) bool { return x.isDone() })
 }
 
 // lastDeleted returns, of several commits that the final read has yet to read, one whose topic was deleted last, or nil.

@@ -52,7 +52,7 @@ func (f *reader) readLogs(ctx context.Context, listed map[string]kmsg.MetadataRe
 			}
 		}
 	}
-	f.logs = slices.DeleteFunc(f.logs, func(l *logRead) bool { return l.err == nil })
+	f.logs = slices.DeleteFunc(f.logs, func(l *logRead) bool { return l.isDone() })
 }
 
 func (f *reader) leaderOf(p *partition, listed kmsg.MetadataResponseTopic) (int32, error) {

@@ -36,7 +36,33 @@
 //     (FileRecords.searchForTimestamp).
 //   - A message may go once the later appends, counted from their calls, reach the size limit
 //     (deleteRetentionSizeBreachedSegments), or at its age (deleteRetentionMsBreachedSegments).
-//     Compaction leaves the start. Under undone-cuts, a new leader may show such a message again.
+//     Under undone-cuts, a new leader may show such a message again.
+//   - Compaction leaves the start, and each replica runs its own (Cleaner.shouldRetainRecord). A
+//     tombstone's retention begins with the pass that removes its value. The cleaner also drops the
+//     records without a key that a topic took before it was compacted.
+//   - A marker follows the reply to EndTxn (TransactionCoordinator.endTransaction), and takes an
+//     offset. Redpanda also begins a transaction with a control batch.
+//
+// Near the deletion of a topic:
+//
+//   - A write that a client repeats may reach both topics, if it was first sent before the new topic
+//     acknowledged an append.
+//   - A consumer that has read the new topic must not continue in the old one, except under stale-reads.
+//   - A DeleteTopics that finds no topic may have deleted it. If a history needs that explanation
+//     while it declares no fault to be active, it is undecided.
+//   - A commit that outlives its topic fails the check, although Kafka only tries to remove it.
+//   - A consumer's poll of an absent topic may be empty. Once the deletion has settled, that needs
+//     short-polls.
+//
+// With short-polls, a consumer may also keep its position in the deleted topic until a reply of the
+// new one moves it:
+//
+//   - An empty poll at that position says nothing. If it is the consumer's last poll, the consumer
+//     may be stuck, and the history is undecided.
+//   - A poll at that position may return the new topic's records from a lower offset, because the
+//     consumer has reset. If they begin at a higher one, the history is undecided.
+//   - One poll may return the old topic's next records after the new topic's first append, because
+//     the consumer had fetched them in advance. That counts towards the delay.
 //
 // Its allowances come from:
 //
@@ -55,8 +81,8 @@
 //
 // Record with acks=all, and --commits next-offset for committed offsets. To check idempotence, record
 // each attempt, with the producer id as session and the base sequence as sequence. A DeleteRecords
-// that fails with a leader error is info. Not modelled: transactions, tombstones, group rebalancing,
-// unclean leader election.
+// that fails with a leader error is info. Not modelled: group rebalancing, unclean leader election,
+// min.compaction.lag.ms, and the segments that the cleaner spares.
 //
 // # Iggy
 //
