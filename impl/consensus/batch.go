@@ -185,6 +185,7 @@ func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 	for i := range es {
 		if es[i].Term == n.term {
 			n.ownTerm = es[i].Op
+			n.inherit(es[i].Op - 1)
 			return
 		}
 	}

@@ -29,6 +29,7 @@
 //     is reset only by a message from the current leader, a granted vote or a campaign, so stale
 //     messages and refused candidates cannot delay an election.
 //     The messages of an election also carry the commit index; see commithint.go.
+//     A voter does not defend entries that are known to be uncommitted; see giveway.go.
 //   - Startup: the commit index is max(saved, applied). If the log ends below it, or the saved
 //     term is below that of the last entry, acknowledged data was lost, and New returns
 //     ErrSuspect.

@@ -11,6 +11,12 @@ func (n *Node) Elect() {
 	}
 }
 
+// HandOver makes this leader transfer its leadership, as if that member had called Elect.
+func (n *Node) HandOver(to uint64) {
+	n.raw.TransferLeader(to)
+	n.dirty = true
+}
+
 // Transferring reports whether this member is transferring its leadership, and so drops proposals.
 func (n *Node) Transferring() bool { return n.raw.BasicStatus().LeadTransferee != 0 }
 

@@ -76,6 +76,7 @@ type Node struct {
 	offer  Offer       // see Offered
 	offers []sentOffer // this leader's outstanding snapshot offers
 
+	floor    floor  // see giveway.go
 	abstains bool   // see Abstain
 	drops    func() // see DropProposals
 	forgot   bool   // a defect runs this member although it has lost data
@@ -129,6 +130,10 @@ func (n *Node) Tick() {
 // copy for each delivery. An error means that the message was ignored; the caller can continue.
 func (n *Node) Step(m *raftpb.Message) error {
 	from, term := m.GetFrom(), m.GetTerm()
+	if n.announcesFloor(m) {
+		n.learnFloor(m)
+		return nil
+	}
 	if !crossesNetwork(m.GetType()) || m.GetTo() != n.id || from == n.id || from == 0 || term == 0 || !n.mayBe(m) {
 		return fmt.Errorf("%w: %v of term %d from member %d to member %d, received by member %d", ErrRefused, m.GetType(), term, from, m.GetTo(), n.id)
 	}
@@ -139,6 +144,9 @@ func (n *Node) Step(m *raftpb.Message) error {
 		if forRaft, err := n.takeOffer(m); !forRaft {
 			return err
 		}
+	}
+	if m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote {
+		m = n.waive(m)
 	}
 	n.defectIgnoreCandidateLog(m)
 	votedFor := n.vote

@@ -86,7 +86,7 @@ func TestHeartbeats(t *testing.T) {
 
 // A new leader's first entry may share a batch with entries of earlier terms.
 func TestOwnTermEntryAmongOthers(t *testing.T) {
-	n := &Node{role: Leader, term: 3}
+	n := &Node{role: Leader, term: 3, log: &storage{first: 7, tail: toRaft([]raftlog.Entry{{Op: 7, Term: 2}})}}
 	n.noteOwnTerm([]raftlog.Entry{{Op: 7, Term: 2}, {Op: 8, Term: 3}, {Op: 9, Term: 3}})
 	require.EqualValues(t, 8, n.ownTerm)
 	n.noteOwnTerm([]raftlog.Entry{{Op: 10, Term: 3}})

@@ -50,6 +50,13 @@ func (n *Node) Offered() (Offer, bool) {
 	return o, o.From != 0
 }
 
+// OfferOf returns this leader's offer of a snapshot up to a committed op, for a member to which raft has made none.
+func (n *Node) OfferOf(to uint64, last op.Number, term uint64) *raftpb.Message {
+	return &raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: new(n.id), To: &to, Term: new(n.term), Snapshot: &raftpb.Snapshot{
+		Metadata: &raftpb.SnapshotMetadata{ConfState: n.log.conf, Index: new(uint64(last)), Term: &term},
+	}}
+}
+
 // Fetching tells the leader that follower id is still downloading its snapshot. It restarts the
 // timeout after which the leader would treat the transfer as failed.
 func (n *Node) Fetching(id uint64) {

@@ -162,7 +162,7 @@ func (c *cluster) turn(stop func() bool, lost func(m *Message) bool) {
 	for busy := true; busy; {
 		busy = false
 		for id, r := range c.replicas {
-			if !stop() && r.hasWork() {
+			if r != nil && !stop() && r.hasWork() {
 				c.step(id+1, Input{Work: true})
 				busy = true
 			}

@@ -26,7 +26,7 @@ import (
 //
 // Timestamps are discarded with the messages. A replica therefore evaluates the look-ups by time in its journal first.
 // Those after the removal need only the retained messages. That leaves the ones that precede a removal from a manifest, and are
-// not in the journal yet. Only a snapshot gets the replica past them, and no commit waits for it, because a majority has them.
+// not in the journal yet. The replica takes such an entry like any other, but is stranded there; see stranded.go.
 
 // discarding tracks the replica's attempts to free a full disk.
 type discarding struct {
@@ -36,6 +36,8 @@ type discarding struct {
 	previewed op.Number
 	// unsaved is true until a checkpoint records the latest discard. No op is applied meanwhile.
 	unsaved bool
+	// unanswerable is the first op in the journal whose look-up by time has no result, or 0.
+	unanswerable op.Number
 }
 
 // awaitsRoom reports whether the replica cannot apply its next op for lack of disk space.
@@ -54,11 +56,11 @@ func looksUpByTime(req *op.Request) bool {
 	return req.Kind == op.Poll && req.Strategy == op.AtTimestamp && req.Mutates()
 }
 
-// lacksTimestamps reports whether the replica could not apply the request of a new entry for op n, because it has discarded
-// the messages that the request looks at.
-func (r *Replica) lacksTimestamps(n op.Number, req *op.Request) bool {
-	d := r.discards.Record()
-	return d != nil && n < d.Op && looksUpByTime(req)
+// noteLookUp strands the replica if a new entry for op n looks at messages that it has discarded.
+func (r *Replica) noteLookUp(n op.Number, req *op.Request) {
+	if d := r.discards.Record(); d != nil && n < d.Op && looksUpByTime(req) && !r.stranded() {
+		r.discarding.unanswerable = n
+	}
 }
 
 // makeRoomFor frees what it can for a snapshot that is ahead of the replica: the journal's copy of the applied
@@ -70,7 +72,7 @@ func (r *Replica) makeRoomFor(m *transfer.Manifest) bool {
 	if discards {
 		r.discarding.offered = &discard.Record{Cut: cut, Op: p.Applied, Term: m.Term}
 	}
-	return r.dropJournalUpTo(r.applied) || discards || r.removal.status.Bytes > 0
+	return r.dropJournalUpTo(r.applied) || discards || r.removal.status.Bytes > 0 || r.skipForSnapshot(m)
 }
 
 // discardedUpTo returns the place below which the replica stores no messages, once it has removed their files.

@@ -13,21 +13,38 @@ import (
 
 var largeAppend = &op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(strings.Repeat("x", 2*smallReserve))}}
 
-// blockedCluster returns a cluster with ten messages, whose leader has journaled an append that no follower has room for.
-func blockedCluster(t *testing.T, n int) (c *cluster, leader int) {
+// blockedCluster returns a cluster with ten messages, whose leader has journaled an append. Only the given number of
+// followers, the next ones after the leader, have room for it.
+func blockedCluster(t *testing.T, n, holders int) (c *cluster, leader int) {
 	c = newClusterOf(t, n, smallFiles(Advance))
 	c.elect()
 	c.appendNumbered(10)
 	leader = c.leader()
-	for id := 1; id <= n; id++ {
-		if id != leader {
-			c.setFree(id, smallReserve/2)
-		}
+	for i := holders; i < n-1; i++ {
+		c.setFree((leader+i)%n+1, smallReserve/2)
 	}
 	token := c.ask(largeAppend)
 	c.settle()
-	require.NotContains(t, c.answers, token)
+	_, answered := c.answers[token]
+	require.Equal(t, 2*(1+holders) > n, answered)
 	return c, leader
+}
+
+// stop crashes that many followers, the last ones before the leader.
+func (c *cluster) stop(leader, followers int) {
+	n := len(c.replicas)
+	for i := range followers {
+		c.crash((leader+n-2-i)%n+1, false)
+	}
+}
+
+// bootWithSameDisk boots a machine whose disk may have a capacity.
+func (c *cluster) bootWithSameDisk(id int) {
+	if c.disks[id-1].Free() < 1<<30 {
+		c.bootSmall(id)
+		return
+	}
+	require.NoError(c.t, c.boot(id))
 }
 
 // deleteAll repeats a deletion of the ten messages for that many election timeouts, and requires that it is applied everywhere.
@@ -44,12 +61,12 @@ func (c *cluster) deleteAll(timeouts int) {
 }
 
 func TestLeaderGivesWayWhenNoMajorityHasRoom(t *testing.T) {
-	for _, x := range []struct{ replicas, down int }{{2, 0}, {3, 0}, {3, 1}, {4, 0}, {4, 1}, {5, 0}, {5, 2}} {
+	for _, x := range []struct{ replicas, holders, down int }{
+		{2, 0, 0}, {3, 0, 0}, {3, 0, 1}, {4, 0, 0}, {4, 1, 0}, {4, 0, 1}, {4, 1, 1}, {5, 0, 0}, {5, 0, 2}, {5, 1, 2},
+	} {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
-			c, leader := blockedCluster(t, x.replicas)
-			for i := range x.down {
-				c.crash((leader+i)%x.replicas+1, false)
-			}
+			c, leader := blockedCluster(t, x.replicas, x.holders)
+			c.stop(leader, x.down)
 			c.passTicks(2 * c.cfg.ElectionTicks)
 			require.NotContains(t, []int{0, leader}, c.leader())
 			c.deleteAll(4)
@@ -57,50 +74,57 @@ func TestLeaderGivesWayWhenNoMajorityHasRoom(t *testing.T) {
 	}
 }
 
-// It no longer knows that the append is not committed, so the followers have to elect one of themselves.
+// reelect makes a replica that has ceased to lead win the next election.
+func (c *cluster) reelect(id int) {
+	for ticks := 0; !c.replicas[id-1].raft.leading; ticks++ {
+		require.Less(c.t, ticks, 1000)
+		c.turn(never, func(m *Message) bool { return m.Raft.GetType() == raftpb.MsgPreVote && m.From != id })
+	}
+}
+
+// It no longer knows that the append is not committed, but half of the replicas lack it.
 func TestLeaderThatHasInheritedTheAppendsGivesWay(t *testing.T) {
-	for _, n := range []int{3, 5} {
-		c, leader := blockedCluster(t, n)
-		c.crash(leader, false)
-		require.NoError(t, c.boot(leader))
-		for ticks := 0; !c.replicas[leader-1].raft.leading; ticks++ {
-			require.Less(t, ticks, 1000)
-			for id := 1; id <= n; id++ { // the others forget their leader, but their own campaigns are lost
-				c.step(id, Input{Tick: true})
+	for _, x := range []struct{ replicas, holders, down int }{{2, 0, 0}, {3, 0, 0}, {4, 1, 0}, {4, 0, 1}, {5, 1, 0}} {
+		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
+			c, leader := blockedCluster(t, x.replicas, x.holders)
+			c.stop(leader, x.down)
+			c.crash(leader, false)
+			require.NoError(t, c.boot(leader))
+			c.reelect(leader)
+			c.deleteAll(12)
+		})
+	}
+}
+
+func TestLeaderKeepsItsFloorAcrossAnElection(t *testing.T) {
+	c, leader := blockedCluster(t, 3, 0)
+	c.stop(leader, 1)
+	for c.replicas[leader-1].raft.leading {
+		c.turn(never, func(*Message) bool { return true })
+	}
+	c.reelect(leader)
+	c.deleteAll(8)
+}
+
+// The stopped follower has stored the append, so the client has its reply.
+func TestAppendThatMayBeCommittedStays(t *testing.T) {
+	for _, n := range []int{3, 4} {
+		c, leader := blockedCluster(t, n, n-2)
+		holder := leader%n + 1
+		for id := 1; id <= n; id++ {
+			c.crash(id, false)
+			if id != holder {
+				c.bootWithSameDisk(id)
 			}
-			c.turn(never, func(m *Message) bool { return m.Raft.GetType() == raftpb.MsgPreVote && m.From != leader })
 		}
-		c.deleteAll(10)
+		for range 30 {
+			c.askAll(deleteBelow(10))
+			c.passTicks(c.cfg.ElectionTicks)
+		}
+		c.bootWithSameDisk(holder)
+		c.elect()
+		require.Equal(t, largeAppend.Payloads[0], c.do(&op.Request{Kind: op.Poll, Strategy: op.Last, Max: 1}).Records[0].Payload)
 	}
-}
-
-// The follower lacks committed ops, so it cannot take over. The leader can at least serve reads.
-func TestLeaderWithoutASuccessorStays(t *testing.T) {
-	c, small := laggingFollower(t, smallFiles(Advance))
-	leader := c.leader()
-	c.crash(6-small-leader, false)
-	c.ask(&op.Request{Kind: op.Register})
-	c.passTicks(10 * c.cfg.ElectionTicks)
-	require.Equal(t, leader, c.leader())
-	require.Len(t, c.do(&op.Request{Kind: op.Poll, Strategy: op.First, Max: 1}).Records, 1)
-}
-
-func TestVoteWaivesOnlyOwnUncommittedOps(t *testing.T) {
-	c, leader := blockedCluster(t, 3)
-	r := c.replicas[leader-1]
-	st, last := r.node.Status(), uint64(r.jr.Last())
-	claimed := func(index op.Number, term uint64) uint64 {
-		return r.waiveUncommitted(&raftpb.Message{Index: new(uint64(index)), LogTerm: &term}).GetIndex()
-	}
-	require.Less(t, claimed(st.Commit, st.Term), last, "it has not given way")
-	for r.givingWay.left == 0 {
-		c.turn(never, func(m *Message) bool { return m.Raft.GetType() == raftpb.MsgTimeoutNow })
-	}
-	require.Equal(t, last, claimed(st.Commit, st.Term))
-	require.Less(t, claimed(st.Commit-1, st.Term), last)
-	require.Less(t, claimed(st.Commit, st.Term-1), last)
-	c.askAll(deleteBelow(10))
-	require.Less(t, claimed(st.Commit, st.Term), last, "Raft's next batch might commit an op")
 }
 
 func TestFollowerTakesTheEntriesBeforeAnAppendWithoutRoom(t *testing.T) {
@@ -118,7 +142,7 @@ func TestFollowerTakesTheEntriesBeforeAnAppendWithoutRoom(t *testing.T) {
 }
 
 func TestDroppedAppendsAreFreedOnAFullDisk(t *testing.T) {
-	c, leader := blockedCluster(t, 3)
+	c, leader := blockedCluster(t, 3, 0)
 	c.setFree(leader, smallReserve/2)
 	c.passTicks(10 * c.cfg.ElectionTicks)
 	require.Less(t, c.diskBytes(leader), int64(2*smallReserve))

@@ -48,8 +48,8 @@ func (r *Replica) receiveRaft(m *Message) {
 		}
 	case raftpb.MsgSnap:
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetSnapshot().GetMetadata().GetIndex()))
-	case raftpb.MsgPreVote, raftpb.MsgVote:
-		taken = r.waiveUncommitted(m.Raft)
+	case raftpb.MsgHeartbeat:
+		r.skipping.learn(entryID{m.Raft.GetIndex(), m.Raft.GetLogTerm()})
 	}
 	// A message that raft rejects, from an unknown sender for example, is not an error of
 	// this replica.
@@ -58,12 +58,18 @@ func (r *Replica) receiveRaft(m *Message) {
 	}
 	if o, ok := r.node.Offered(); ok {
 		r.offered(o.From)
+		r.noteSkipRequest(o, m.Raft.GetSnapshot().GetData())
 	}
 }
 
 func (r *Replica) sendRaft(ms []*raftpb.Message) {
 	for _, m := range ms {
-		if r.space.reportsFull() && isResponse(m) {
+		switch {
+		case m.GetType() == raftpb.MsgHeartbeat:
+			r.skipping.addSafe(m)
+		case isResponse(m) && r.stranded():
+			m.Vote = new(uint64(strandedMark))
+		case isResponse(m) && r.space.reportsFull():
 			m.Vote = new(uint64(diskFullMark))
 		}
 		if !r.withholds(m) {

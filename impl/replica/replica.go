@@ -30,7 +30,8 @@
 //	checkpoint.go         checkpoints; compact.go: journal compaction
 //	removal.go            freeing the space of deleted messages
 //	space.go, room.go     a full disk, as the leader and as each replica handles it
-//	giveway.go            replacing a leader whose appends no majority can store
+//	giveway.go, skip.go   getting past appends that no majority can store
+//	stranded.go           a full replica that only a snapshot brings up to date
 //	discard.go            freeing a full disk ahead of a removal; preview.go finds that op
 //	store.go              waiting for a store that holds the messages
 //	open.go, errors.go    recovery at startup; the response to disk errors
@@ -103,6 +104,7 @@ type Replica struct {
 	removal    removal      // removal.go
 	space      space        // space.go
 	givingWay  givingWay    // giveway.go
+	skipping   skipping     // skip.go
 	discarding discarding   // discard.go
 	store      storeState   // store.go
 	group      membership   // membership.go

@@ -53,12 +53,12 @@ type incoming struct {
 	toJournal, toSegments int64
 }
 
-// takeEntries returns the part of a leader's message that a follower can take: the entries before the first one that it has to
+// takeEntries returns the part of a leader's message that a follower can take: the entries before the first append that it has to
 // refuse. It returns nil if the whole message counts as lost. After a refusal the follower asks for a snapshot, whose manifest
 // tells it what has been removed.
 func (r *Replica) takeEntries(m *raftpb.Message) *raftpb.Message {
 	entries := m.GetEntries()
-	if r.cfg.Space == nil && r.discards.Record() == nil {
+	if r.cfg.Space == nil && r.discards.Record() == nil && !r.stranded() {
 		return m
 	}
 	n := 0
@@ -77,7 +77,10 @@ func (r *Replica) takeEntries(m *raftpb.Message) *raftpb.Message {
 		n++
 	}
 	if n == len(entries) {
-		r.space.shortage, r.space.refused = shortage{}, 0
+		r.space.refused = 0
+		if !r.stranded() {
+			r.space.shortage = shortage{}
+		}
 		return m
 	}
 	if n == 0 && r.holdsEntry(m.GetIndex(), m.GetLogTerm()) {
@@ -92,15 +95,16 @@ func (r *Replica) takeEntries(m *raftpb.Message) *raftpb.Message {
 func (r *Replica) takeEntry(e *raftpb.Entry, room int64) bool {
 	in, bytes := &r.space.incoming, int64(len(e.GetData()))
 	needed := 2*bytes + in.toJournal + in.toSegments + r.bytesToFetch()
-	if needed > room || r.discards.Record() != nil {
+	if needed > room || r.discards.Record() != nil || r.stranded() {
 		switch req := requestOf(e); {
+		case isAppend(req) && !r.takesAppend(e):
+			return false
 		case isAppend(req) && needed > room:
 			r.space.refused = max(0, needed-r.cfg.Space().Reserve/2)
 			r.askForSnapshot(false)
 			return false
-		case r.lacksTimestamps(r.lineage.opOf(op.Number(e.GetIndex())), req):
-			r.askForSnapshot(true)
-			return false
+		default:
+			r.noteLookUp(r.lineage.opOf(op.Number(e.GetIndex())), req)
 		}
 	}
 	in.toJournal += bytes

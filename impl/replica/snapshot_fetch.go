@@ -211,7 +211,7 @@ func (r *Replica) otherIncarnation(m *Message) {
 
 // ownState returns this replica's state, for deciding whether an offered snapshot is newer.
 func (r *Replica) ownState() transfer.Own {
-	own := transfer.Own{Incarnation: r.cfg.Incarnation, Committed: r.committed, Facts: r.eng.Facts(), Agrees: r.design.LogsPurges, Defects: r.cfg.Defects}
+	own := transfer.Own{Incarnation: r.cfg.Incarnation, Committed: r.reachable(), Facts: r.eng.Facts(), Agrees: r.design.LogsPurges, Defects: r.cfg.Defects}
 	r.defectCompareWithApplied(&own)
 	return own
 }
@@ -235,8 +235,12 @@ func (r *Replica) checkFresh(m *transfer.Manifest) error {
 
 // heldUpTo returns the last op that this replica must not lose by installing snapshot m. A snapshot
 // that ends at or before that op is refused. Normally it is the last committed op. If the local log
-// already contains m's last op, it is the end of the log, so m is always refused.
+// already contains m's last op, it is the end of the log, so m is always refused. A stranded
+// replica needs such a snapshot, and keeps the later entries.
 func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
+	if r.stranded() {
+		return r.reachable()
+	}
 	n := m.Point.Applied - r.lineage.shift
 	if term, err := r.jr.Term(n); err == nil && term == m.Term && n <= r.jr.Last() {
 		return r.lastOp()
@@ -308,7 +312,7 @@ func (r *Replica) fetchFailed(err error) error {
 // obsolete reports whether the partly downloaded snapshot s is no longer useful, because this
 // replica has reached its last op or a later generation.
 func (r *Replica) obsolete(s *staged) bool {
-	return r.committed >= s.op || r.eng.Facts().Generation > s.generation
+	return r.reachable() >= s.op || r.eng.Facts().Generation > s.generation
 }
 
 func (r *Replica) discardStaged() { r.staged, r.dir.Staging, r.upkeep.oldDirs = nil, "", true }
@@ -375,6 +379,9 @@ func (r *Replica) install(m *transfer.Manifest) error {
 	}
 	f.pull.Close()
 	err := r.dir.BeginStagedJournal(state.Commit, m.Term, state)
+	if err == nil {
+		err = r.stageTail(m)
+	}
 	if errors.Is(err, record.ErrNotSynced) {
 		return err
 	} else if err != nil {
@@ -397,6 +404,7 @@ func (r *Replica) install(m *transfer.Manifest) error {
 	}
 	next.report.Suspect, next.cfg.Sink, next.upkeep.oldDirs = r.report.Suspect, r.cfg.Sink, true
 	next.purger.Learn(r.purger.Intents()...)
+	next.skipping.safe = r.skipping.safe
 	r.replaceWith(next)
 	r.emit(observe.Event{Action: "CommitInstall", Op: m.Point.Applied, Term: m.Term, Last: held, Key: r.dir.Member.DataDir})
 	for _, e := range startupEvents {

@@ -74,6 +74,9 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	r.defectOfferStaleState(&state, &standing)
 	if forBase := from.Base != nil && len(r.lineage.spans) > 0; !forBase {
 		committed = r.committed
+		if q.Offer == 0 {
+			r.refreshOffer(member)
+		}
 		if o.sender == nil || !o.sender.Holds(member) {
 			if err := standing.Check(); err != nil {
 				return r.cannotOffer(err)

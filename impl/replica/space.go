@@ -21,7 +21,7 @@ import (
 //     without them. It does send the ops up to the last deletion, or a snapshot, because those
 //     free the follower's disk.
 //   - A follower takes only what fits (room.go), and frees the removed messages first (discard.go).
-//   - If no majority takes the appends in the log, the leader gives way (giveway.go).
+//   - If no majority takes the appends in the log, the leader gives way, or followers skip them (giveway.go).
 //
 // To raft, a withheld message is a lost one, so none of this affects safety.
 
@@ -45,8 +45,11 @@ type Space struct {
 
 // diskFullMark is the value that a follower puts in the Vote field of a raft response to tell the
 // leader that its disk is full. Raft does not use that field between members, and earlier releases
-// ignore it.
-const diskFullMark = 1
+// ignore it. strandedMark says that the follower also needs a snapshot; see stranded.go.
+const (
+	diskFullMark = 1
+	strandedMark = 2
+)
 
 var errDiskFull = errors.New("the disk of the leader, or of a follower that it needs, is full; " + fullDiskAdvice)
 
@@ -75,10 +78,12 @@ type shortage struct {
 }
 
 type follower struct {
-	member uint64
-	full   bool
-	silent int // ticks since its last response
-	paused int // ticks for which its heartbeat responses are ignored
+	member   uint64
+	full     bool
+	stranded bool    // implies full
+	whole    entryID // the last index that it has acknowledged while it was not stranded, and the leader's term
+	silent   int     // ticks since its last response
+	paused   int     // ticks for which its heartbeat responses are ignored
 }
 
 func (r *Replica) tickSpace() {
@@ -89,7 +94,7 @@ func (r *Replica) tickSpace() {
 	}
 	s.full = spare < 0
 	s.askDelay, s.shortage.ticks = max(0, s.askDelay-1), max(0, s.shortage.ticks-1)
-	if r.applied == r.lastOp() && s.incoming.toJournal == 0 {
+	if (r.applied == r.lastOp() || r.atImpasse()) && s.incoming.toJournal == 0 {
 		s.incoming.toSegments = 0 // it may have counted entries that Raft has rejected
 	}
 	s.fullTicks++
@@ -189,8 +194,19 @@ func (r *Replica) noteSpace(m *raftpb.Message) (deliver bool) {
 		s.followers = append(s.followers, follower{member: m.GetFrom()})
 		f = &s.followers[len(s.followers)-1]
 	}
-	f.full, f.silent = m.GetVote() == diskFullMark, 0
+	f.stranded, f.silent = m.GetVote() == strandedMark, 0
+	f.full = f.stranded || m.GetVote() == diskFullMark
+	if m.GetType() == raftpb.MsgAppResp && !m.GetReject() && !f.stranded && m.GetTerm() == r.raft.term {
+		f.acknowledge(entryID{m.GetIndex(), m.GetTerm()})
+	}
 	return !f.full || f.paused == 0 || m.GetType() != raftpb.MsgHeartbeatResp || r.mustSendAppends()
+}
+
+// acknowledge ignores an acknowledgement that a later one has overtaken.
+func (f *follower) acknowledge(id entryID) {
+	if id.term != f.whole.term || id.index > f.whole.index {
+		f.whole = id
+	}
 }
 
 // needsFullFollower reports whether the leader depends on a follower with a full disk to commit ops.

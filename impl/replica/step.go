@@ -182,6 +182,7 @@ func (r *Replica) receive(m *Message) error {
 }
 
 func (r *Replica) tick() error {
+	r.tickSkipping()
 	r.tickScheduler()
 	r.node.Tick()
 	r.retryReads()
@@ -189,6 +190,7 @@ func (r *Replica) tick() error {
 	r.defectCompactPastCheckpoint()
 	r.tickRemoval()
 	r.tickSpace()
+	r.tickStranded()
 	r.tickFetch()
 	r.tickOffers()
 	r.resumeCompaction()

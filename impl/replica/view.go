@@ -60,6 +60,8 @@ type View struct {
 	// Discarded is true from when a full disk makes the replica free messages ahead of their removal, until it has
 	// applied that op and written a checkpoint. Records may fail meanwhile.
 	Discarded bool
+	// Skips is true from when a full disk makes the replica decide to skip committed ops, until a snapshot has replaced them.
+	Skips bool
 	// Removal is the progress of freeing the space of deleted messages.
 	Removal engine.Removal
 }
@@ -87,9 +89,10 @@ func (r *Replica) View() View {
 	v.Idle = !r.hasWork() && !r.sched.delayed() && len(r.store.unsent) == 0
 	v.Fencing = !r.storeStatus().Fenced
 	v.Outage, v.Removal = r.storeStatus().Outage, r.storeStatus().Removal.Add(r.removal.status)
-	v.DiskFull = r.space.full || !r.raft.leading && r.space.reportsFull() || r.raft.leading && r.needsFullFollower()
-	v.AwaitsRoom = r.awaitsRoom() || r.space.shortage.ticks > 0
+	v.DiskFull = r.space.full || r.stranded() || !r.raft.leading && r.space.reportsFull() || r.raft.leading && r.needsFullFollower()
+	v.AwaitsRoom = r.awaitsRoom() || r.space.shortage.ticks > 0 || r.stranded()
 	v.NoRoom, v.Discarded = r.noRoom(), r.discards.Record() != nil || r.discards.Saved()
+	v.Skips = r.skipping.target != nil || r.hasGap()
 	return v
 }
 

@@ -93,6 +93,8 @@ func (r *Replica) applyWaitsFor() string {
 	switch store, intents := r.storeStatus(), r.purger.Intents(); {
 	case !store.Fenced || !store.Accepts:
 		return "its store to accept writes"
+	case r.stranded():
+		return "a snapshot, because its disk was too full to follow the log"
 	case r.discards.Record() != nil && r.applied == r.committed:
 		return fmt.Sprintf("op %d, which removes the messages that it has discarded", r.discards.Record().Op)
 	case r.sched.delayed():

@@ -126,7 +126,7 @@ func (k *inspector) trySeals(m *machine, h int) {
 	if after != "Checkpoint" { // a checkpoint does not show that the replica has recovered from anything
 		x.follow(&v)
 	}
-	x.discarded = x.discarded && (v.Discarded || v.Sealed || v.Copying || v.Joining)
+	x.discarded = x.discarded && (v.Discarded || v.Skips || v.Sealed || v.Copying || v.Joining)
 	damaged := x.lost || x.misled || len(m.scars) > 0
 	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged, discarded: x.discarded}
 	if !k.o.RareProbes || k.now == 0 || v.Sealed || k.sealsTried[point] {

@@ -43,6 +43,9 @@ func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Mess
 			f.until[from] = k.now + fullMemory
 		}
 	}
+	if in != nil && (in.Raft.GetType() == raftpb.MsgSnap || in.Transfer != nil) && s.Replica.View().Skips {
+		s.evidence.discarded = true
+	}
 	for _, m := range out {
 		if k.now >= f.until[follower{m.Incarnation, m.Raft.GetTo(), m.Raft.GetTerm()}] {
 			continue

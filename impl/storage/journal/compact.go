@@ -30,11 +30,12 @@ import (
 //	+20  term     u64   of that op
 //	+28  last     u64   the log's last op when that file was created
 //	+36  term, vote, commit   3 × u64, the hard state at that time
+//	+60  gap      the rest, which only Skip writes
 //
 // If last is above op, an entry in a later file has overwritten the ops between them. The first
 // file need not exist yet if no frame precedes it.
 
-// startBytes is the size of the value in the file <dir>/start, which records where a compacted
+// startBytes is the least size of the value in the file <dir>/start, which records where a compacted
 // journal begins.
 const startBytes = 60
 
@@ -48,6 +49,7 @@ type start struct {
 	term   uint64
 	last   op.Number
 	state  raftlog.State
+	gap    string // see Journal.Gap
 }
 
 // firstStart is where a journal that was never compacted begins: in file 1, after op 1. Op 1 is a
@@ -62,7 +64,7 @@ func (s *start) encode() []byte {
 	for _, v := range []uint64{s.seq, uint64(s.op), s.term, uint64(s.last), s.state.Term, s.state.Vote, uint64(s.state.Commit)} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
-	return b
+	return append(b, s.gap...)
 }
 
 // readStart reads the start record, the file that says where a compacted journal begins. found is
@@ -72,13 +74,13 @@ func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, 
 	if answer != record.Value {
 		return firstStart, false, err
 	}
-	if len(b) != startBytes {
+	if len(b) < startBytes {
 		return start{}, false, &corrupt.Error{File: startFile(dir), What: "size of the journal start record", Want: startBytes, Got: len(b)}
 	}
 	at := func(i int) uint64 { return binary.LittleEndian.Uint64(b[4+8*i:]) }
 	s = start{
 		number: binary.LittleEndian.Uint32(b), seq: at(0), op: op.Number(at(1)), term: at(2), last: op.Number(at(3)),
-		state: raftlog.State{Term: at(4), Vote: at(5), Commit: op.Number(at(6))},
+		state: raftlog.State{Term: at(4), Vote: at(5), Commit: op.Number(at(6))}, gap: string(b[startBytes:]),
 	}
 	if s.last < s.op {
 		return start{}, false, &corrupt.Error{File: startFile(dir), What: "last op in the journal start record", Want: fmt.Sprintf("at least %d", s.op), Got: s.last}
@@ -190,10 +192,26 @@ func (j *Journal) firstKept(n op.Number) int {
 // have made those ops durable elsewhere. An error leaves the log unchanged. Reclaim removes the
 // files.
 func (j *Journal) Clear() error {
+	return j.restart(start{op: j.Last(), term: j.term(j.Last()), state: j.state})
+}
+
+// Skip is like Clear, but the log continues after the committed op n of the given term, which it does not hold. note is what
+// Gap returns from then on, and must not be empty. The log must not be compacted afterwards.
+func (j *Journal) Skip(n op.Number, term uint64, note []byte) error {
+	state := j.state
+	state.Commit = n
+	return j.restart(start{op: n, term: term, state: state, gap: string(note)})
+}
+
+// Gap returns the note of the last Skip, or "".
+func (j *Journal) Gap() string { return j.gap }
+
+// restart replaces the log with an empty one that begins at s, in a new file.
+func (j *Journal) restart(s start) error {
 	if j.failed != nil {
 		return j.failed
 	}
-	s := start{number: j.number + 1, op: j.Last(), term: j.term(j.Last()), last: j.Last(), state: j.state}
+	s.number, s.last = j.number+1, s.op
 	if err := record.Write(j.o.FS, "journal.clear", startFile(j.o.Dir), j.o.Identity, s.encode()); err != nil {
 		return fmt.Errorf("journal: clear up to op %d: %w", s.op, err)
 	}
@@ -204,6 +222,7 @@ func (j *Journal) Clear() error {
 	j.old, j.oldNumber, j.file, j.size, j.room = nil, 0, nil, 0, false
 	j.files, j.index, j.tail, j.tailBytes = nil, nil, nil, 0
 	j.base, j.baseTerm, j.seq, j.syncedSeq, j.syncedOp = s.op, s.term, 0, 0, s.op
+	j.state, j.gap, j.superseded = s.state, s.gap, 0
 	return err
 }
 

@@ -121,7 +121,8 @@ type Journal struct {
 	state    raftlog.State
 	base     op.Number // the op before the first entry
 	baseTerm uint64
-	index    []ref // locations of the entries from base+1 on; the only per-entry memory
+	gap      string // see Gap
+	index    []ref  // locations of the entries from base+1 on; the only per-entry memory
 
 	files []begun  // the log's files, ending with the one being written
 	below []uint32 // numbers of the files that compaction dropped, to be removed

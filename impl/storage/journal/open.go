@@ -52,7 +52,7 @@ func Open(o Options) (*Journal, Report, error) {
 		return nil, r, fmt.Errorf("journal: open: %w", err)
 	}
 	j := &Journal{
-		o: o, sum: identitySum(o.Identity), state: from.state, base: from.op, baseTerm: from.term,
+		o: o, sum: identitySum(o.Identity), state: from.state, base: from.op, baseTerm: from.term, gap: from.gap,
 		index: make([]ref, from.last-from.op), seq: from.seq, syncedSeq: from.seq, syncedOp: from.op, number: from.number - 1,
 	}
 	var numbers []uint32

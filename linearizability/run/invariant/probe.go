@@ -64,7 +64,7 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 // to be rebuilt from it. It must hold every acknowledged entry whose durability policy requires an fsync.
 func (c *Checker) logKept(p *reference, id int, trial *sim.Recovery, v *replica.View) {
 	live := &trial.Live
-	if live.Joining || live.Discarded && v.Kept == 0 { // the log may lack the removal of the discarded messages
+	if live.Joining || (live.Discarded || live.Skips) && v.Kept == 0 { // the log may lack skipped ops, or the removal of discarded messages
 		return
 	}
 	if v.Kept == 0 {

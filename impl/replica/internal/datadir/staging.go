@@ -116,6 +116,41 @@ func (d *Dir) BeginStagedJournal(n op.Number, term uint64, state raftlog.State) 
 	return journal.Begin(d.FS, d.journalPath(d.Staging), d.Identity, n, term, state)
 }
 
+// CopyToStagedJournal durably continues that journal with the later entries of from, and its commit index. An error of check,
+// which sees each batch of entries first, ends the copy.
+func (d *Dir) CopyToStagedJournal(from *journal.Journal, check func([]raftlog.Entry) error) (err error) {
+	to, err := d.openJournal(d.journalPath(d.Staging))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, to.Close()) }()
+	for to.Last() < from.Last() {
+		entries, err := from.Entries(to.Last()+1, from.Last()+1, copyBytes)
+		if err != nil {
+			return err
+		}
+		if err := check(entries); err != nil {
+			return err
+		}
+		state := to.State()
+		state.Commit = max(state.Commit, min(from.State().Commit, entries[len(entries)-1].Op))
+		if err := to.Append(&state, entries); err != nil {
+			return err
+		}
+	}
+	return to.Sync()
+}
+
+// copyBytes is the size of those batches.
+const copyBytes = 64 << 10
+
+// RecordStagedBoot is RecordBoot for the staging directory, before its journal is written.
+func (d *Dir) RecordStagedBoot(boot uint64) error {
+	staged := *d
+	staged.Member.DataDir = d.Staging
+	return staged.RecordBoot(boot, false)
+}
+
 // SwitchToStaged makes the staging directory the active one and returns the Dir that
 // describes the result. After an error it is unknown which directory is active, so the
 // replica must stop.

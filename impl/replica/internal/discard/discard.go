@@ -16,6 +16,7 @@
 package discard
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -47,7 +48,7 @@ type Record struct {
 	Term uint64
 	// Start is the start as of the last applied op. After a purge it is outdated, and the start is 0.
 	Start Cut
-	// LookUps has an element for each op in the journal that looks a message up by time, precedes Op and is not applied yet.
+	// LookUps has an element for each op that was in the journal, looks a message up by time, precedes Op and is not applied yet.
 	// Elements for later ops mean nothing.
 	LookUps []LookUp
 }
@@ -66,8 +67,11 @@ func (r *Record) Find(n op.Number) (LookUp, error) {
 	if i := slices.IndexFunc(r.LookUps, func(l LookUp) bool { return l.Op == n }); i >= 0 {
 		return r.LookUps[i], nil
 	}
-	return LookUp{}, fmt.Errorf("op %d looks a message up by time, but the messages were discarded without its result", n)
+	return LookUp{}, fmt.Errorf("op %d: %w", n, ErrNoLookUp)
 }
+
+// ErrNoLookUp means that an op looks a message up by time, but the messages were discarded without its result.
+var ErrNoLookUp = errors.New("the timestamps for a look-up by time are discarded")
 
 // Engine is a storage engine that shows the state as of the last applied op, even if it has discarded messages.
 type Engine struct {
