@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/impl/host"
@@ -14,7 +15,7 @@ import (
 
 // A disk with a capacity fills up as the replicas write, and another program may take a part of it. What the
 // replicas are told of their free space, and the writes that fail, both follow from that capacity and from the
-// server's rules for its reserve. Disks have a capacity with Options.FullDisks, and after LimitDisks.
+// server's rules for its reserve. Disks have a capacity with Options.FullDisks or ShrinkingDisks, and after LimitDisks.
 
 const (
 	blockBytes = 256
@@ -22,7 +23,7 @@ const (
 	largeDiskBytes = 1 << 40
 	// crowdedPeriod is how long the other program of Options.FullDisks keeps a disk full, or leaves it alone.
 	crowdedPeriod = 700 * Millisecond
-	// A disk that LimitDisks has made holds at least filesPerDisk segment or journal files.
+	// A small disk holds at least filesPerDisk segment or journal files.
 	filesPerDisk = 32
 )
 
@@ -56,24 +57,52 @@ func (f *fleet) spaceOf(m *machine) func() replica.Space {
 	}
 }
 
-// LimitDisks restarts every machine with the server's settings for freeing space, on a disk that has room for
-// bytes[id-1] more bytes. The journals get the server's limits if longJournals is set. It needs a quiescent cluster.
-func (f *Faults) LimitDisks(bytes []int64, longJournals bool) {
-	ids, fileBytes := host.Members(f.o.Replicas), int64(f.o.SegmentBytes)
-	for _, id := range ids {
-		m := &f.machines[id]
-		f.power.down(m, false)
-		f.schedule(Millisecond, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
-		m.volume = &host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: m.Disk.Used(blockBytes) + bytes[id-1]}
-		m.volume.Space() // allocates the ballast
-		m.Volume = m.volume
-		fileBytes = min(fileBytes, bytes[id-1]/filesPerDisk)
-	}
-	f.limited, f.limitedAt, f.o.PromptRemoval = true, f.now, true
-	f.o.SegmentBytes, f.o.JournalBytes = int(fileBytes), min(f.o.JournalBytes, int(fileBytes))
-	f.o.WriteBuffer = min(f.o.WriteBuffer, int(fileBytes)/8)
+// FreeSpaceAsServer gives the replicas the server's settings for freeing space, with files that suit a disk of the given size.
+// The journals get the server's limits if longJournals is set.
+func (o *Options) FreeSpaceAsServer(diskBytes int64, longJournals bool) {
+	fileBytes := min(o.SegmentBytes, int(diskBytes/filesPerDisk))
+	o.PromptRemoval, o.SegmentBytes, o.JournalBytes = true, fileBytes, min(o.JournalBytes, fileBytes)
+	o.WriteBuffer = min(o.WriteBuffer, fileBytes/8)
 	if longJournals {
-		f.o.Compact = host.ServerCompaction
+		o.Compact = host.ServerCompaction
+	}
+}
+
+// addVolume gives the disk of a machine that is down a large capacity.
+func (m *machine) addVolume() {
+	m.volume = &host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: largeDiskBytes}
+	m.Volume = m.volume
+}
+
+// LimitDisks restarts every machine with the settings of FreeSpaceAsServer, and calls ShrinkDisks. It needs a quiescent cluster.
+func (f *Faults) LimitDisks(bytes []int64, longJournals bool) {
+	for _, id := range host.Members(f.o.Replicas) {
+		m := &f.machines[id]
+		f.stop(m, false, Millisecond)
+		m.addVolume()
+	}
+	f.limited = true
+	f.o.FreeSpaceAsServer(slices.Min(bytes), longJournals)
+	f.ShrinkDisks(bytes)
+}
+
+// ShrinkDisks leaves the disk of each machine room for bytes[id-1] more bytes. Like the methods below, it needs
+// Options.ShrinkingDisks or LimitDisks.
+func (f *Faults) ShrinkDisks(bytes []int64) {
+	for _, id := range host.Members(f.o.Replicas) {
+		m := &f.machines[id]
+		*m.volume = host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: m.Disk.Used(blockBytes) + bytes[id-1]}
+		m.volume.Space() // allocates the ballast
+	}
+	f.limitedAt = f.now
+}
+
+// EnlargeDisks gives every disk room for all that a run writes.
+func (f *Faults) EnlargeDisks() {
+	for _, id := range host.Members(f.o.Replicas) {
+		v := f.machines[id].volume
+		v.Total, v.Others = largeDiskBytes, 0
+		v.Apply()
 	}
 }
 
@@ -84,13 +113,8 @@ func (f *Faults) enlargeForSecondLog(m *machine, s *slot, i op.Incarnation) {
 		return
 	}
 	rejoins := s.damaged != nil || f.o.mayLoseWrites() && m.powerLostAt > f.limitedAt
-	if !rejoins && i == s.Incarnation {
-		return
-	}
-	for id := 1; id <= f.o.Replicas; id++ {
-		v := f.machines[id].volume
-		v.Total, v.Others = largeDiskBytes, 0
-		v.Apply()
+	if rejoins || i != s.Incarnation || !f.Sound() {
+		f.EnlargeDisks()
 	}
 }
 
@@ -117,13 +141,14 @@ func (f *fleet) keepRoom(m *machine) func() {
 	}
 }
 
-// TakeFreeSpace lets another program take all that is free on a machine's disk. It needs LimitDisks.
+// TakeFreeSpace lets another program take all that is free on a machine's disk, unless the disks have been enlarged.
 func (f *Faults) TakeFreeSpace(id int) {
-	m := &f.machines[id]
-	m.crowd(m.volume.Ballast())
+	if m := &f.machines[id]; m.volume.Total < largeDiskBytes {
+		m.crowd(m.volume.Ballast())
+	}
 }
 
-// ReturnSpace lets the other program free all that it has taken. It needs LimitDisks.
+// ReturnSpace lets the other program free all that it has taken.
 func (f *Faults) ReturnSpace() {
 	for id := 1; id <= f.o.Replicas; id++ {
 		v := f.machines[id].volume
@@ -133,7 +158,7 @@ func (f *Faults) ReturnSpace() {
 }
 
 // Room returns the bytes that partition p could hold on every disk before that disk counts as full. If that is less
-// than the given number, the other program first gives back the difference. It needs LimitDisks.
+// than the given number, the other program first gives back the difference.
 func (f *Faults) Room(p int, least int64) int64 {
 	room := int64(largeDiskBytes)
 	for id := 1; id <= f.o.Replicas; id++ {
@@ -158,7 +183,7 @@ func (m *machine) bytesUnder(dir string) (bytes int64) {
 	return bytes
 }
 
-// FullDisk returns the first machine whose disk counts as full, or nil. It needs LimitDisks.
+// FullDisk returns the first machine whose disk counts as full, or nil.
 func (f *Faults) FullDisk(p int) *Obstacle {
 	for id := 1; id <= f.o.Replicas; id++ {
 		m := &f.machines[id]

@@ -66,6 +66,15 @@ func (f *Faults) LeaveDown(ids []int) bool {
 	return true
 }
 
+// BringBack restarts machines that LeaveDown has crashed.
+func (f *Faults) BringBack(ids []int) {
+	for _, id := range ids {
+		m := &f.machines[id]
+		m.left = false
+		f.schedule(0, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
+	}
+}
+
 // SetDiskSpeed changes the speed of all disks from now on.
 func (f *Faults) SetDiskSpeed(d DiskSpeed) {
 	d.defaults()
@@ -112,8 +121,8 @@ func (f *Faults) settling(h int) bool {
 	return false
 }
 
-// healthy reports whether every replica is running as a voter.
-func (f *Faults) healthy() bool {
+// Healthy reports whether every replica is running as a voter.
+func (f *Faults) Healthy() bool {
 	for i := 1; i <= f.o.Replicas; i++ {
 		x := &f.machines[i]
 		if !x.up || !x.meta.trusted() {

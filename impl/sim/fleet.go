@@ -20,7 +20,7 @@ type fleet struct {
 
 	hosts     *host.Cluster[Member] // has one group per shard
 	machines  []machine             // by ID, from 1
-	limited   bool                  // LimitDisks was called, at the time limitedAt
+	limited   bool                  // the disks have volumes, which last shrank at the time limitedAt
 	limitedAt int64
 }
 

@@ -121,7 +121,7 @@ func (o *operator) force(h, attempts int) {
 // no longer be a minority.
 func (o *operator) rebuild(m *machine, h int) bool {
 	s := &m.members[h]
-	if o.o.Replicas == 1 || s.Replica == nil || !o.faults.healthy() || !o.faults.mayCorrupt(m, h) {
+	if o.o.Replicas == 1 || s.Replica == nil || !o.faults.Healthy() || !o.faults.mayCorrupt(m, h) {
 		return false
 	}
 	o.o.Audit.Rebuilt()

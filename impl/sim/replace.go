@@ -12,7 +12,7 @@ import (
 // committed op is lost. It reports whether it was allowed.
 func (f *Faults) ReplaceDisk(id int, down int64) bool {
 	m := &f.machines[id]
-	if !m.up || f.o.Replicas == 1 || !f.mayCorrupt(m, int(m.of)) || !f.healthy() {
+	if !m.up || f.o.Replicas == 1 || !f.mayCorrupt(m, int(m.of)) || !f.Healthy() {
 		return false
 	}
 	f.loseDisk(m, down)

@@ -20,8 +20,8 @@ import (
 //     random disk calls. Disks with injected corruption and replicas with a message store get none.
 //   - In most runs, clients read everything after each fault, and from every replica at the end. Damage on a follower
 //     then appears in the history.
-//   - A quarter of the runs whose replicas can discard messages end with removals on full disks, half of them
-//     under load. A few have failovers.
+//   - A quarter of the runs whose replicas can discard messages have removals on full disks, half of them
+//     during the workload. A few have failovers.
 
 // DefaultSeeds is the number of seeds of the default sweep, which runs them with Settings.Explore.
 const DefaultSeeds = 3000
@@ -42,7 +42,7 @@ var exploredTuning = map[string][]int{
 	"plane-commands":    {0, 0, 0, 0, 0, 0, 0, 50},
 	"full-disks":        {0, 0, 0, 0, 0, 0, 10, 30},
 	"disk-kib":          {0, 0, 0, 256},
-	"rushes":            {0, 3},
+	"rushes":            {0, 3, 3},
 	"failing-steps":     {0, 0, 0, 3},
 	"repairs":           {0, 0, 0, 0, 0, 0, 1, 3},
 	"recovery-seals":    {0, 1, 2},

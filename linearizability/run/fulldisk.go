@@ -18,7 +18,8 @@ import (
 //  3. The client removes so many messages that the others fit on every disk. Machines crash at random disk calls.
 //  4. Every replica must catch up, no disk may stay full, and an append must succeed.
 //
-// Messages fit if the journal and the segments can each hold a copy. rush.go has another form of steps 2 to 4.
+// Messages fit if the journal and the segments can each hold a copy. With the parameter rushes, the disks
+// fill during the workload instead; see rush.go.
 
 const (
 	// The smallest disk has the size of messagesPerDisk messages, and so holds fewer than half as many.
@@ -43,37 +44,40 @@ type filling struct {
 	*simulation
 	settings     *Settings
 	rand         *rand.Rand
-	live         []int // the partitions
-	partition    int   // the first of them
+	partition    int // the first one
 	messageBytes int64
 	longJournals bool // the journals keep a copy of every message
 	// sent counts the appends so far, and stored those that were acknowledged.
 	sent, stored int
+
+	// In a run with rushes.
+	faulty  bool // the planned faults go on
+	stopped minority
+}
+
+func (m *simulation) newFilling(s *Settings, smallest int64) *filling {
+	return &filling{simulation: m, settings: s, rand: sim.Split(s.Seed, "full-disk"), messageBytes: smallest / messagesPerDisk}
+}
+
+// diskSizes draws the room on each machine's disk.
+func (f *filling) diskSizes(smallest int64) (sizes []int64) {
+	percents := diskPercents[f.rand.IntN(len(diskPercents))]
+	for _, i := range f.rand.Perm(f.settings.Replicas) {
+		sizes = append(sizes, smallest*percents[i%len(percents)]/100)
+	}
+	return sizes
 }
 
 func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
 	c, smallest := m.cluster, int64(s.tuning()["disk-kib"])<<10
 	live := c.Live()
-	if smallest == 0 || !s.canDiscard(s.tuning()) || len(live) == 0 || !c.Sound() {
+	if smallest == 0 || s.rushCount() > 0 || !s.canDiscard(s.tuning()) || len(live) == 0 || !c.Sound() {
 		return nil, nil
 	}
-	rushes := s.tuning()["rushes"] > 0
-	if rushes {
-		smallest = max(smallest, leastRushDisk)
-	}
-	f := &filling{simulation: m, settings: s, rand: sim.Split(s.Seed, "full-disk"), live: live, partition: live[0], messageBytes: smallest / messagesPerDisk}
-	f.longJournals = s.CompactOps == 0 || f.rand.IntN(3) > 0
-	var sizes []int64
-	percents := diskPercents[f.rand.IntN(len(diskPercents))]
-	for _, i := range f.rand.Perm(s.Replicas) {
-		sizes = append(sizes, smallest*percents[i%len(percents)]/100)
-	}
-	c.Faults.LimitDisks(sizes, f.longJournals)
-	if rushes {
-		stuck, err = inTurn(ctx, f.quiesce, f.rushes, m.readAll)
-	} else {
-		stuck, err = inTurn(ctx, f.quiesce, f.fill, f.remove, f.appendAgain, m.readAll)
-	}
+	f := m.newFilling(s, smallest)
+	f.partition, f.longJournals = live[0], s.CompactOps == 0 || f.rand.IntN(3) > 0
+	c.Faults.LimitDisks(f.diskSizes(smallest), f.longJournals)
+	stuck, err = inTurn(ctx, f.quiesce, f.fill, f.remove, f.appendAgain, m.readAll)
 	if stuck == nil && err == nil {
 		m.checkAtRest(s)
 	}

@@ -3,17 +3,22 @@ package run
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"purgelab/impl/sim"
 	"purgelab/model/op"
 )
 
-// With the parameter rushes, the small disks of fulldisk.go fill under load. A run repeats these steps:
+// With the parameter rushes, disks fill in the middle of the workload, while the planned faults go on. A rush has these steps:
 //
-//  1. All clients append to every partition, poll by time and delete a few messages. Meanwhile another program takes
-//     the free space of some disks, machines crash, and leaders change.
-//  2. One client purges each partition, while the other program keeps its space. Every replica must catch up.
-//  3. The other program leaves. No disk may stay full, and an append must succeed.
+//  1. The disks shrink to the sizes of fulldisk.go.
+//  2. Between their ordinary requests, all clients append to every partition, poll by time and delete a few messages.
+//     Meanwhile another program takes the free space of some disks, machines crash, and leaders change.
+//  3. In the last rush, a minority of the machines usually stops; see minority.go.
+//  4. One client purges each partition, while the other program keeps its space. Every replica must catch up.
+//  5. The other program leaves. No disk may stay full. The disks then grow again, and the workload goes on.
+//
+// No progress is required under faults. A step that takes too long therefore ends them, and fails only if that does not help.
 
 const (
 	// leastRushDisk is the smallest disk on which the end of the reserve holds a rush's ops without messages.
@@ -23,9 +28,14 @@ const (
 	// rushRequests is the number of requests that the clients share in a rush, and rushTicks the time that they have
 	// for those which are left after its last fault.
 	rushRequests, rushTicks = 48, 60
+	// faultyTicks is how long a step may take before the faults end.
+	faultyTicks = 300
 )
 
-// rush is the state of the first step.
+// errUnsound ends a rush once a fault has corrupted a disk. The replica needs room to rejoin, which no removal makes.
+var errUnsound = errors.New("a disk is corrupt")
+
+// rush is the state of the second step.
 type rush struct {
 	*filling
 	left int // requests
@@ -33,52 +43,151 @@ type rush struct {
 	appended map[op.Partition][]op.Reply
 }
 
-func (f *filling) rushes(ctx context.Context) (stuck *sim.Obstacle, err error) {
-	for range f.settings.tuning()["rushes"] {
-		if stuck, err = inTurn(ctx, f.rush, f.purgeAll, f.appendAgain); stuck != nil || err != nil {
-			return stuck, err
-		}
+// rushCount returns the number of rushes in a run.
+func (s *Settings) rushCount() int {
+	if t := s.tuning(); t["disk-kib"] > 0 && s.canDiscard(t) {
+		return t["rushes"]
 	}
-	return nil, nil
+	return 0
 }
 
-func (f *filling) rush(ctx context.Context) (*sim.Obstacle, error) {
+func (s *Settings) rushDiskBytes() int64 {
+	return max(int64(s.tuning()["disk-kib"])<<10, leastRushDisk)
+}
+
+// prepareRushes gives the replicas of a run with rushes the server's settings for freeing space.
+func (s *Settings) prepareRushes(o *sim.Options) {
+	if s.rushCount() > 0 {
+		o.ShrinkingDisks = true
+		o.FreeSpaceAsServer(s.rushDiskBytes(), s.CompactOps == 0 || sim.Split(s.Seed, "long-journals").IntN(3) > 0)
+	}
+}
+
+// workWithRushes runs the workload up to the end of its last rush. The rushes divide it into equal parts.
+func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
+	n := s.rushCount()
+	if n == 0 {
+		return nil, nil
+	}
+	c, f := m.cluster, m.newFilling(s, s.rushDiskBytes())
+	f.faulty = true
+	for k := 1; k <= n && stuck == nil && err == nil; k++ {
+		due := func() bool { return m.script.chosen >= k*s.Ops/(n+1) && c.Faults.Healthy() }
+		if err = m.work(ctx, s, due); err != nil || len(c.Refusals) > 0 || !c.Sound() || !c.Faults.Healthy() {
+			break
+		}
+		c.Faults.ShrinkDisks(f.diskSizes(s.rushDiskBytes()))
+		m.script.paused = true
+		if k == n {
+			stuck, err = inTurn(ctx, f.rush, f.stopMinority, f.purgeAll)
+		} else {
+			stuck, err = inTurn(ctx, f.rush, f.purgeAll)
+		}
+		if errors.Is(err, errUnsound) {
+			err = nil
+		}
+		c.Faults.EnlargeDisks()
+		m.script.paused, m.script.rush, m.script.orders = false, nil, nil
+		if stuck == nil {
+			c.Clients.Resume()
+		}
+	}
+	return stuck, err
+}
+
+// within is that of the simulation, but first removes each excuse for a delay.
+func (f *filling) within(ctx context.Context, ticks int64, done func() bool) (stuck *sim.Obstacle, err error) {
 	c := f.cluster
-	f.script.rush = &rush{filling: f, left: rushRequests, appended: map[op.Partition][]op.Reply{}}
+	limit := ticks
+	if f.faulty {
+		limit = min(ticks, faultyTicks)
+	}
+	stuck, err = f.simulation.within(ctx, limit, func() bool { return !c.Sound() || done() })
+	switch {
+	case err != nil || len(c.Refusals) > 0:
+		return stuck, err
+	case !c.Sound():
+		return nil, errUnsound
+	case stuck != nil && f.faulty:
+		f.endFaults()
+	case stuck != nil && f.mayBeInDoubt():
+		f.restartMinority()
+	default:
+		return stuck, nil
+	}
+	return f.within(ctx, ticks, done)
+}
+
+func (f *filling) endFaults() {
+	if f.faulty {
+		f.faulty = false
+		f.simulation.endFaults()
+	}
+}
+
+// pass lets time pass until done, for at most the given ticks.
+func (f *filling) pass(ctx context.Context, ticks int64, done func() bool) error {
+	_, err := f.simulation.within(ctx, ticks, done)
+	return err
+}
+
+func never() bool { return false }
+
+func (f *filling) rush(ctx context.Context) (*sim.Obstacle, error) {
+	return f.rushWith(ctx, rushRequests, f.disturb)
+}
+
+// rushWith lets the clients share some requests, and calls disturb at random times.
+func (f *filling) rushWith(ctx context.Context, requests int, disturb func()) (stuck *sim.Obstacle, err error) {
+	c := f.cluster
+	f.script.rush = &rush{filling: f, left: requests, appended: map[op.Partition][]op.Reply{}}
 	c.Clients.Resume()
 	for range 1 + f.rand.IntN(rushEvents) {
-		if _, err := f.within(ctx, 1+f.rand.Int64N(rushPause), func() bool { return false }); err != nil {
+		if err := f.pass(ctx, 1+f.rand.Int64N(rushPause), never); err != nil {
 			return nil, err
 		}
-		f.disturb()
+		disturb()
 	}
-	_, err := f.within(ctx, rushTicks, c.Clients.Idle)
+	if err := f.pass(ctx, rushTicks, c.Clients.Idle); err != nil {
+		return nil, err
+	}
 	f.script.rush = nil
-	for _, p := range f.live { // a replica without room may answer nothing until the purge
-		c.Clients.GiveUp(p)
-	}
-	return nil, err
+	return f.within(ctx, RestTicks, func() bool {
+		for p := range f.settings.Partitions { // a replica without room may answer nothing until the purge
+			c.Clients.GiveUp(c.Latest(p))
+		}
+		return c.Clients.Idle()
+	})
 }
 
 // disturb injects one fault of a rush.
 func (f *filling) disturb() {
 	c, id := f.cluster, 1+f.rand.IntN(f.settings.Replicas)
-	switch f.rand.IntN(6) {
+	switch f.rand.IntN(7) {
 	case 0:
 		c.Elect(id)
 	case 1:
 		c.Crash([]int{id}, f.persisted(), f.downtime())
 	case 2:
 		f.crowd()
+	case 3:
+		c.Faults.TakeFreeSpace(id)
 	default:
-		leader := c.Leader(f.partition)
-		for id := 1; id <= f.settings.Replicas; id++ {
-			if id != leader {
-				c.Faults.TakeFreeSpace(id)
-			}
+		f.crowdFollowers()
+	}
+}
+
+func (f *filling) crowdFollowers() {
+	leader := f.cluster.Leader(f.cluster.Latest(0))
+	for id := 1; id <= f.settings.Replicas; id++ {
+		if id != leader {
+			f.cluster.Faults.TakeFreeSpace(id)
 		}
 	}
 }
+
+// yields reports whether the next request of a client should be one of the ordinary workload.
+func (r *rush) yields() bool { return r.left > 0 && r.rand.IntN(5) == 0 }
 
 // next returns the next request of any client, or false at the end of the rush.
 func (r *rush) next() (sim.Order, bool) {
@@ -86,7 +195,7 @@ func (r *rush) next() (sim.Order, bool) {
 		return sim.Order{}, false
 	}
 	r.left--
-	p := op.Partition(r.live[r.rand.IntN(len(r.live))])
+	p := op.Partition(r.cluster.Latest(r.rand.IntN(r.settings.Partitions)))
 	var req *op.Request
 	switch earlier, draw := r.appended[p], r.rand.IntN(4); {
 	case len(earlier) == 0:
@@ -109,13 +218,13 @@ func (r *rush) next() (sim.Order, bool) {
 // purgeAll purges every partition. That leaves no messages, so it must succeed however full the disks are.
 func (f *filling) purgeAll(ctx context.Context) (stuck *sim.Obstacle, err error) {
 	c := f.cluster
-	if c.Faults.FullDisk(f.partition) != nil {
+	if c.Faults.FullDisk(c.Latest(0)) != nil {
 		f.trace.coverage.FullDiskRemovals++
 	}
 	// An abandoned append may follow a purge, and stay on a replica that has no room for it.
 	for round := 0; round == 0 || f.retainsMessages(); round++ {
-		for _, p := range f.live {
-			if stuck, err = f.insist(ctx, op.Request{Kind: op.Purge, Partition: op.Partition(p)}); stuck != nil || err != nil {
+		for p := range f.settings.Partitions {
+			if stuck, err = f.insist(ctx, op.Request{Kind: op.Purge, Partition: op.Partition(c.Latest(p))}); stuck != nil || err != nil {
 				return stuck, err
 			}
 		}
@@ -123,14 +232,18 @@ func (f *filling) purgeAll(ctx context.Context) (stuck *sim.Obstacle, err error)
 			return stuck, err
 		}
 	}
+	f.restartMinority()
 	c.Faults.ReturnSpace()
-	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Faults.FullDisk(f.partition) == nil })
-	return cmp.Or(c.Faults.FullDisk(f.partition), stuck), err
+	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Faults.FullDisk(c.Latest(0)) == nil })
+	if stuck != nil {
+		stuck = cmp.Or(c.Faults.FullDisk(c.Latest(0)), stuck)
+	}
+	return stuck, err
 }
 
 // retainsMessages reports whether a leader that has applied its whole log holds a message.
 func (f *filling) retainsMessages() bool {
-	for _, p := range f.live {
+	for _, p := range f.cluster.Live() {
 		if id := f.cluster.Leader(p); id != 0 {
 			if v := f.cluster.Member(id, p).View(); v.Facts.Applied == v.Last && v.Facts.Start < v.Facts.End {
 				return true

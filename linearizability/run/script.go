@@ -23,6 +23,8 @@ type script struct {
 	visiting    op.Partition  // of the last of those that was sent
 	orders      []sim.Order   // remaining requests of the removal on full disks
 	rush        *rush         // chooses the requests while it is set
+	paused      bool          // the workload waits for the end of a rush
+	chosen      int           // requests of the workload so far
 	outcome     sim.Outcome   // of the last call
 	appended    op.Position   // of the last acknowledged append
 	probing     bool          // the liveness probes are running; they are not recorded
@@ -42,12 +44,15 @@ type abandonedPurge struct {
 // Next implements sim.Script. It returns the client's next request, or false if it has none.
 func (s *script) Next(client int, at int64) (sim.Order, bool) {
 	if s.rush != nil {
-		return s.rush.next()
+		return s.nextInRush(client, at)
 	}
 	if client == 0 && len(s.orders) > 0 {
 		o := s.orders[0]
-		s.orders = s.orders[1:]
+		s.orders, s.timeouts[client] = s.orders[1:], 0
 		return o, true
+	}
+	if s.paused {
+		return sim.Order{}, false
 	}
 	if s.quiet {
 		if client != 0 || len(s.reads) == 0 {
@@ -57,10 +62,27 @@ func (s *script) Next(client int, at int64) (sim.Order, bool) {
 		s.reads, s.visiting = s.reads[1:], r.Partition
 		return sim.Order{Request: r}, true
 	}
+	return s.nextOfWorkload(client, at)
+}
+
+// nextInRush mixes requests of the workload among those of the rush.
+func (s *script) nextInRush(client int, at int64) (sim.Order, bool) {
+	if s.rush.yields() {
+		if o, ok := s.nextOfWorkload(client, at); ok {
+			o.UntilFull = true
+			return o, true
+		}
+	}
+	s.timeouts[client] = 0
+	return s.rush.next()
+}
+
+func (s *script) nextOfWorkload(client int, at int64) (sim.Order, bool) {
 	c, ok := s.choose(client, at)
 	if !ok {
 		return sim.Order{}, false
 	}
+	s.chosen++
 	s.timeouts[client] = c.Patience
 	if c.Recreate {
 		o := sim.Order{Request: c.Request, Renew: sim.Recreate}

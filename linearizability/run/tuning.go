@@ -68,7 +68,8 @@ func (p *parameter) values(s *Settings, earlier tuning) []int {
 //	full-disks        the percentage of the time for which another program keeps a disk full
 //	disk-kib          after the workload, the machines restart on disks with at least this much room, which a client
 //	                  fills and then frees; see fulldisk.go. Not with stores, in-place, reset-record or corrupted disks
-//	rushes            with disk-kib, how often all clients fill those disks, of at least 1 MiB, under faults; see rush.go
+//	rushes            with disk-kib, how often all clients fill disks of at least 1 MiB during the workload instead;
+//	                  see rush.go. It overrides full-disks
 //	failing-steps     retryable steps that get I/O errors throughout a plan that has disk errors
 //	stalls            how often a replica's disk work hangs for longer than an election
 //	transfer-crashes  how often the receiver of a snapshot crashes before an fsync, and resumes
@@ -260,7 +261,7 @@ func (s *Settings) mayDraw(name string, earlier tuning) bool {
 	case "disk-kib":
 		return s.canDiscard(earlier)
 	case "rushes":
-		return earlier["disk-kib"] > 0 && s.Clients <= maxClientsWithIncarnations
+		return earlier["disk-kib"] > 0 && earlier["full-disks"] == 0 && s.Clients <= maxClientsWithIncarnations
 	case "agreed-floors":
 		return !s.rejoins() && s.Replicas > 1
 	case "lossy-fsync":

@@ -1,0 +1,87 @@
+package run
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/impl/host"
+	"purgelab/impl/sim"
+	"purgelab/model/op"
+)
+
+// A removal must also commit on full disks while a minority of the machines is down, unless the outcome of an append is in
+// doubt; see spec/SpaceGroup.tla. The machines therefore stop when every replica knows which of its ops are committed. A
+// group of three then gets further appends, which only a restart of its leader can put in doubt.
+
+// minority is the machines that have stopped in a rush.
+type minority struct {
+	ids      []int
+	restarts int // of other machines, before they stopped
+}
+
+// stopMinority does that in two rushes out of three.
+func (f *filling) stopMinority(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	c, n := f.cluster, f.settings.Replicas
+	if n == 1 || f.rand.IntN(3) == 0 {
+		return nil, nil
+	}
+	f.endFaults()
+	if stuck, err = f.within(ctx, RestTicks, func() bool { return f.decidedLogs() != nil }); stuck != nil || err != nil {
+		return stuck, err
+	}
+	before := f.decidedLogs()
+	if err := f.pass(ctx, 3*host.HeartbeatTicks, never); err != nil {
+		return nil, err
+	}
+	if !slices.Equal(before, f.decidedLogs()) || !c.Faults.Healthy() || !f.allWhole() {
+		return nil, nil
+	}
+	f.stopped = minority{ids: f.rand.Perm(n)[:n/2], restarts: c.Effects.Restarts}
+	for i := range f.stopped.ids {
+		f.stopped.ids[i]++
+	}
+	c.Faults.LeaveDown(f.stopped.ids)
+	if n > 3 || f.rand.IntN(2) == 0 {
+		return nil, nil
+	}
+	c.Faults.ReturnSpace()
+	return f.rushWith(ctx, rushRequests/3, f.crowdFollowers)
+}
+
+// decidedLogs returns the last op of each partition, or nil unless every one has a leader that has committed its whole log.
+func (f *filling) decidedLogs() (lasts []op.Number) {
+	for _, p := range f.cluster.Live() {
+		id := f.cluster.Leader(p)
+		if id == 0 {
+			return nil
+		}
+		v := f.cluster.Member(id, p).View()
+		if v.Committed < v.Last || v.Agreeing {
+			return nil
+		}
+		lasts = append(lasts, v.Last)
+	}
+	return lasts
+}
+
+// allWhole reports whether no replica has skipped ops, or has any that it does not know to be committed.
+func (f *filling) allWhole() bool {
+	for _, p := range f.cluster.Live() {
+		for id := 1; id <= f.settings.Replicas; id++ {
+			if v := f.cluster.Member(id, p).View(); v.Skips || v.Committed < v.Last {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// mayBeInDoubt reports whether a machine has restarted while the minority was down.
+func (f *filling) mayBeInDoubt() bool {
+	return f.stopped.ids != nil && f.cluster.Effects.Restarts > f.stopped.restarts
+}
+
+func (f *filling) restartMinority() {
+	f.cluster.Faults.BringBack(f.stopped.ids)
+	f.stopped = minority{}
+}
