@@ -163,6 +163,18 @@ func TestCommittedRecordNeedsACommittedRead(t *testing.T) {
 	s.end().requireUndecided(t, "records: 1 acknowledged, 0 read back")
 }
 
+func TestTransactionThatTimedOutExcusesNoLaterOne(t *testing.T) {
+	s := newScript(t, 1)
+	s.a.write(-1, 0, "", keyed("k=a"), ofTransaction(7))
+	s.a.write(-1, 2, "", keyed("k=b"), ofTransaction(8))
+	s.a.endTransaction(8, true, 0)
+	timedOut := append(stored(0, "k=a", ofTransaction(7)), marker(1, 7, false)...)
+	s.a.read(0, holding(4, timedOut, stored(2, "k=b", ofTransaction(8)), marker(3, 8, true)))
+	s.a.readAt(readCommitted, aborting(stableAt(2, holding(4, timedOut)), 0))
+	require.False(t, s.topics["t"].partitions[0].isHeldAt(2, 0))
+	s.end().requireUndecided(t, "records: 2 acknowledged, 1 read back")
+}
+
 func TestFencedProducerCommitsNothing(t *testing.T) {
 	bothWays(t, 1, func(s *script, broken bool) {
 		s.a.write(-1, 0, "", keyed("k=a"), ofTransaction(7))

@@ -78,7 +78,7 @@ func (f *reader) stalled(n pass, l *logRead, began int64) error {
 	switch next := l.next[n]; {
 	case n != committedPass:
 		return fmt.Errorf("the broker returns no record at offset %d, although the log ends at %d", next, l.end)
-	case next >= l.openFrom():
+	case l.isHeldAt(next, l.start):
 		return nil
 	case f.final && !f.missesBroker && began <= max(l.endedAt, f.disturbedAt)+f.deletionDelay().Microseconds():
 		return errUnstable

@@ -116,14 +116,17 @@ transaction.state.log.min.isr=%[7]d
 offsets.topic.num.partitions=%[6]d
 transaction.state.log.num.partitions=1
 group.initial.rebalance.delay.ms=0
-authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-allow.everyone.if.no.acl.found=true
 log.cleaner.backoff.ms=100
 log.cleaner.dedupe.buffer.size=4194304
 log.index.size.max.bytes=262144
 log.initial.task.delay.ms=200
 log.retention.check.interval.ms=200
 offsets.retention.check.interval.ms=200
+`
+
+// authorizerProperties suit one node. Several controllers would need a super user to elect their leader.
+const authorizerProperties = `authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+allow.everyone.if.no.acl.found=true
 `
 
 // java returns the command that runs a class of Kafka's broker or client.
@@ -142,6 +145,9 @@ func startKafka(t testing.TB, size int) (nodes []*node) {
 	for i := range size {
 		config := filepath.Join(t.TempDir(), "kafka.properties")
 		text := fmt.Appendf(nil, kafkaProperties, i+1, addresses[i], addresses[size+i], strings.Join(voters, ","), t.TempDir(), size, size/2+1)
+		if size == 1 {
+			text = append(text, authorizerProperties...)
+		}
 		require.NoError(t, os.WriteFile(config, text, 0o644))
 		format := java(t, "kafka.tools.StorageTool", "format", "--cluster-id", "cHVyZ2VsYWItY2x1c3Rlcg", "--config", config)
 		formatting.Go(func() {

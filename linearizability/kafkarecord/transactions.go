@@ -110,19 +110,12 @@ func (r *Recorder) excusesHold(p *partition, stable int64) bool {
 	return fenced || p.transactional && (r.missesBroker || r.disturbedAt != 0 && r.now <= r.disturbedAt+r.deletionDelay().Microseconds())
 }
 
-// openFrom returns the offset at which a transaction without an acknowledged end may stop a reader, or wholeLog.
-func (p *partition) openFrom() int64 {
-	lowest := int64(wholeLog)
-	for _, m := range p.memberships {
-		switch {
-		case m.endedAt != 0:
-		case m.first < 0:
-			lowest = min(lowest, m.lowest)
-		default:
-			lowest = min(lowest, m.first)
-		}
-	}
-	return lowest
+// isHeldAt reports whether a transaction without an acknowledged end may stop a reader at an offset. One that the
+// reader has passed since the given start has timed out.
+func (p *partition) isHeldAt(offset, start int64) bool {
+	return slices.ContainsFunc(p.memberships, func(m *membership) bool {
+		return m.endedAt == 0 && m.lowest <= offset && (offset <= m.first || m.first < start)
+	})
 }
 
 func (c *connection) txnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) (func(*kmsg.TxnOffsetCommitResponse) error, error) {

@@ -43,8 +43,14 @@ func (a *accountant) tallyRecords() {
 	})
 	next, stableAt := int64(math.MinInt64), int64(0) // the last end of the transactions so far
 	for _, o := range appends {
-		if t := o.Transaction; t != nil {
-			stableAt = max(stableAt, returnOf(t.Acknowledgement()))
+		switch t := o.Transaction; {
+		case t == nil:
+		case t.Acknowledgement() != nil:
+			stableAt = max(stableAt, t.Acknowledgement().Return)
+		case committed.passed.has(o.Answer.Position.Offset): // it has ended without a reply, as by a timeout
+			stableAt = max(stableAt, o.Return)
+		default:
+			stableAt = operation.Never
 		}
 		mayBeAborted := o.Transaction != nil && !o.Transaction.Committed
 		for k := range o.Ask.Payloads {
@@ -64,14 +70,6 @@ func (a *accountant) tallyRecords() {
 			})
 		}
 	}
-}
-
-// returnOf returns operation.Never if o is nil.
-func returnOf(o *operation.Op) int64 {
-	if o == nil {
-		return operation.Never
-	}
-	return o.Return
 }
 
 func (r *readings) add(o *operation.Op) {
