@@ -417,7 +417,8 @@ func TestLevelDB(t *testing.T) {
 		sample: []int{1, 10, 67},
 		stride: 128,
 		// Recovery serves a record that it has not made durable, and refuses a manifest that is torn between two sectors.
-		waived: []vectors.Guarantee{vectors.DurableRemoval, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
+		// What it loses after a failed fsync is such a record too, so that needs no waiver of its own.
+		waived: []vectors.Guarantee{vectors.DurableRemoval, vectors.DurableReads, vectors.TornWrites},
 		// A start writes a new manifest, and only a compaction frees space.
 		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
 	}
