@@ -24,12 +24,16 @@ var harmfulModes = map[string]string{
 	"marker-unheeded": "reader stuck",
 }
 
+func createCompactedRequest() kmsg.Request {
+	create := createRequest("t", 1)
+	create.Topics[0].Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("0")}}
+	return create
+}
+
 // writeKeysAndTransactions interleaves the writes of a plain producer and two transactional ones at random, and reads
 // nothing. The first of the latter commits and then aborts, and the other does the opposite.
 func writeKeysAndTransactions(c rawClient, seed uint64) {
-	create := createRequest("t", 1)
-	create.Topics[0].Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("0")}}
-	c.send(create)
+	c.send(createCompactedRequest())
 	const commit, abort = "commit", "abort"
 	steps := [][]string{{"only=1", "a=1", "b=1", "c=1", "a", "c=2"}, {"p=1", commit, "b=2", abort}, {"c", "q=1", abort, "r=1", commit}}
 	r, clock, sequences := rand.New(rand.NewPCG(seed, 1)), int64(testTime), [3]int32{}
@@ -75,7 +79,8 @@ func TestHarmsOfKeysAndTransactionsFail(t *testing.T) {
 	}
 	eachMode(t, modes, func(t *testing.T, mode string) {
 		for seed := range uint64(4) {
-			o := recordKeysAndTransactions(t, mode, seed, seed%2 == 1)
+			// With short segments, no single reply has a value and lacks its tombstone.
+			o := recordKeysAndTransactions(t, mode+either(seed >= 2, "", ",short-segments"), seed, seed%2 == 1)
 			if harmfulModes[mode] == "" {
 				o.requirePass(t, "holes")
 				continue
@@ -83,6 +88,19 @@ func TestHarmsOfKeysAndTransactionsFail(t *testing.T) {
 			require.Equal(t, verdict.Fail, o.Total.Verdict, "seed %d: %s", seed, o)
 			require.Contains(t, fmt.Sprint(o.Partitions[0].Violations), harmfulModes[mode], "seed %d", seed)
 		}
+	})
+}
+
+// One reading cannot tell this from a cleaner that has overtaken it, and without transactions nothing else makes a second.
+func TestLostTombstoneNeedsASecondReading(t *testing.T) {
+	eachMode(t, []string{"tombstone-lost,short-segments"}, func(t *testing.T, mode string) {
+		recordMock(t, mode, func(t *testing.T, r *Recorder, _ *node) {
+			c := newRawClient(t, r)
+			c.send(createCompactedRequest())
+			for _, word := range []string{"k=1", "k", "j=1"} {
+				c.send(produceRequest("t", 0, -1, stored(0, word)))
+			}
+		}).requireFail(t, "deleted key returned")
 	})
 }
 

@@ -183,6 +183,16 @@ func TestFencedProducerCommitsNothing(t *testing.T) {
 	}, "holes")
 }
 
+func TestBrokerMustLetATransactionEnd(t *testing.T) {
+	s := newScript(t, 1)
+	s.a.write(-1, 0, "", keyed("k=a"), ofTransaction(7))
+	for range repeatedFailures {
+		s.a.endTransaction(7, true, kerr.ConcurrentTransactions.Code)
+	}
+	s.a.read(0, holding(1, stored(0, "k=a", ofTransaction(7))))
+	s.end().requireUndecided(t, "kept refusing its EndTxn")
+}
+
 func TestOpenTransactionHidesNoLoss(t *testing.T) {
 	bothWays(t, 1, func(s *script, broken bool) {
 		s.a.write(-1, 0, "", keyed("k=a"), ofTransaction(7))

@@ -18,7 +18,7 @@ import (
 
 // These lists have every mode of the Kafka mock.
 var (
-	correctModes = []string{"correct", "correct-old", "correct-strict", "correct-no-groups", "long-polls", "slow", "redpanda"}
+	correctModes = []string{"correct", "correct-old", "correct-strict", "correct-no-groups", "long-polls", "short-segments", "slow", "redpanda"}
 	// The final read shows these, although no client reads anything.
 	lossyModes = []string{
 		"sql-error", "no-headers", "wrong-range", "start-not-stored", "straddle", "compressed-straddle", "zstd-straddle", "straddle-keys", "straddle-headers",

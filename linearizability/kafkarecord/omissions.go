@@ -42,9 +42,10 @@ var omissionTexts = [omissions]history.Omission{
 
 // These leave out a reply that does promise something, so they prevent a pass of their topic.
 var (
-	otherQueries   = history.Omission{What: "ListOffsets in version 0, or for a timestamp below -2", Why: "their replies are left out"}
-	starvedShares  = history.Omission{What: "a share group that got no records", Why: "the history lacks the offset at which the broker began it"}
-	stalledClients = history.Omission{What: "a client that got no records", Why: "its last fetches were empty, and only the recorder got the record that they asked for"}
+	otherQueries        = history.Omission{What: "ListOffsets in version 0, or for a timestamp below -2", Why: "their replies are left out"}
+	endlessTransactions = history.Omission{What: "a transaction that could not end", Why: "the broker kept refusing its EndTxn"}
+	starvedShares       = history.Omission{What: "a share group that got no records", Why: "the history lacks the offset at which the broker began it"}
+	stalledClients      = history.Omission{What: "a client that got no records", Why: "its last fetches were empty, and only the recorder got the record that they asked for"}
 )
 
 func (r *Recorder) omit(o omission) {

@@ -80,7 +80,7 @@ func (f *reader) stalled(n pass, l *logRead, began int64) error {
 		return fmt.Errorf("the broker returns no record at offset %d, although the log ends at %d", next, l.end)
 	case l.isHeldAt(next, l.start):
 		return nil
-	case f.final && !f.missesBroker && began <= max(l.endedAt, f.disturbedAt)+f.deletionDelay().Microseconds():
+	case f.final && !f.missesBroker && began <= max(l.endedAt, min(f.disturbedAt, f.since))+f.deletionDelay().Microseconds():
 		return errUnstable
 	default:
 		return fmt.Errorf("read_committed stops at offset %d, although the log ends at %d", next, l.end)

@@ -34,6 +34,8 @@ type transaction struct {
 	from       *connection
 	partitions map[*partition]*membership
 	commits    []pendingCommit
+	// refusals counts the errors to its EndTxn that do not blame the producer.
+	refusals int
 }
 
 type pendingCommit struct {
@@ -168,6 +170,9 @@ func (c *connection) endTxn(req *kmsg.EndTxnRequest) (func(*kmsg.EndTxnResponse)
 		case resp == nil || resp.ErrorCode != 0:
 			open.abandonCommits()
 			c.leaveEndOpen(open, req.Commit, call)
+			if resp != nil {
+				open.refusals++
+			}
 		default:
 			c.completeCommits(open, req.Commit, now)
 			c.completeEnd(open, req.Commit, call, now)
@@ -282,6 +287,11 @@ func (r *Recorder) abandonTransactions() {
 	for _, t := range r.sortedTransactions() {
 		t.abandonCommits()
 		t.from.leaveEndOpen(t, false, r.now+1)
+		for p := range t.partitions {
+			if t.refusals >= repeatedFailures {
+				r.leaveUnchecked(p.topic, endlessTransactions)
+			}
+		}
 	}
 }
 

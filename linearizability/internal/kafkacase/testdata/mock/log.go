@@ -124,6 +124,9 @@ func (p *partition) fetch(offset int64, committed bool, out *kmsg.FetchResponseT
 	for _, b := range p.batches {
 		if after(b) > offset && !p.isLost(b) && (!committed || offset < out.LastStableOffset && b.FirstOffset < out.LastStableOffset) {
 			out.RecordBatches = p.served(b).AppendTo(out.RecordBatches)
+			if is("short-segments") {
+				break
+			}
 		}
 	}
 	for _, a := range p.aborted {
