@@ -3,6 +3,7 @@ package kafkarecord
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,16 +25,17 @@ var harmfulModes = map[string]string{
 	"marker-unheeded": "reader stuck",
 }
 
-func createCompactedRequest() kmsg.Request {
+// createCompactedRequest keeps the default retention of tombstones, unless they expire at once.
+func createCompactedRequest(expires bool) kmsg.Request {
 	create := createRequest("t", 1)
-	create.Topics[0].Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("0")}}
+	configs := []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("0")}}
+	create.Topics[0].Configs = either(expires, configs[:1], configs)
 	return create
 }
 
 // writeKeysAndTransactions interleaves the writes of a plain producer and two transactional ones at random, and reads
 // nothing. The first of the latter commits and then aborts, and the other does the opposite.
 func writeKeysAndTransactions(c rawClient, seed uint64) {
-	c.send(createCompactedRequest())
 	const commit, abort = "commit", "abort"
 	steps := [][]string{{"only=1", "a=1", "b=1", "c=1", "a", "c=2"}, {"p=1", commit, "b=2", abort}, {"c", "q=1", abort, "r=1", commit}}
 	r, clock, sequences := rand.New(rand.NewPCG(seed, 1)), int64(testTime), [3]int32{}
@@ -64,6 +66,7 @@ func recordKeysAndTransactions(t *testing.T, mode string, seed uint64, cleansUp 
 	r := startWith(t, Options{Bootstrap: []string{startMock(t, mode).address}, Patience: mockPatience / 2, MaxDeletionDelay: 100 * time.Millisecond})
 	t.Run("clients", func(t *testing.T) {
 		c := newRawClient(t, r)
+		c.send(createCompactedRequest(harmfulModes[strings.Split(mode, ",")[0]] == "")) // a pass could remove what those modes harm
 		writeKeysAndTransactions(c, seed)
 		if cleansUp {
 			c.send(deleteRequest("t"))
@@ -96,7 +99,7 @@ func TestLostTombstoneNeedsASecondReading(t *testing.T) {
 	eachMode(t, []string{"tombstone-lost,short-segments"}, func(t *testing.T, mode string) {
 		recordMock(t, mode, func(t *testing.T, r *Recorder, _ *node) {
 			c := newRawClient(t, r)
-			c.send(createCompactedRequest())
+			c.send(createCompactedRequest(true))
 			for _, word := range []string{"k=1", "k", "j=1"} {
 				c.send(produceRequest("t", 0, -1, stored(0, word)))
 			}
