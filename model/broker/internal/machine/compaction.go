@@ -128,8 +128,8 @@ func (p *History) skipped(poll int32, yield func(*Message)) {
 		from = p.OffsetRead(poll, 0)
 	}
 	end := reach
-	if p.Exhausts(o) {
-		end = max(end, p.OpenFrom(o))
+	if p.Exhausts(o) && (!o.Ask.ReadCommitted || len(p.Transactions) == 0) { // a reader that is held up has passed nothing
+		end = offsets.Infinite
 	}
 	n, _ := p.PlacedAt(from)
 	for k := 0; from >= 0 && n < len(p.ByPosition) && p.ByPosition[n].At < end; n++ {
