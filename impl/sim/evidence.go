@@ -55,6 +55,9 @@ type evidence struct {
 	// These are reasons why the log may not count; see damage.go. lostMember is the member whose files were lost.
 	lost, misled, discarded bool
 	lostMember              uint64
+	// While discarded is set, removal is the op of the last discard, and lacksRemoval says whether the journal may lack one.
+	removal      op.Number
+	lacksRemoval bool
 
 	sealChecked bool           // since the last boot
 	due         observe.Action // the event after which a trial seal is due, or ""
@@ -100,7 +103,7 @@ func (k *inspector) followEvidence(e *observe.Event) {
 	case "Materialize", "PurgeComplete":
 		x.owe(&k.shards.lines[e.Partition].commits, e.Applied)
 	case observe.Discard:
-		x.discarded = true
+		k.followDiscard(e)
 	case "Rejoin":
 		x.voter, x.acked = false, 0
 	case "Checkpoint":

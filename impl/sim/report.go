@@ -52,6 +52,8 @@ var (
 	registrationRefused   = check{property: "NoStuckReplica", name: "registration-refused"}
 	retriesWithoutPause   = check{property: "NoStuckReplica", name: "retries-without-pause"}
 	appendToFullDisk      = check{property: "NoStuckReplica", name: "append-to-full-disk"}
+	floorBelowCommit      = check{property: "CommittedPrefixSafe", name: "floor-below-commit"}
+	servesDiscarded       = check{property: "NoHiddenFresh", name: "serves-discarded"}
 	fileNotClosed         = check{property: "NoStuckReplica", name: "file-not-closed"}
 	shutdownNotDurable    = check{property: "AckDurable", name: "shutdown-not-durable", trial: "a power loss"}
 	repliesRepeated       = check{property: "SessionOnce", name: "replies-repeated"}

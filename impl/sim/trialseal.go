@@ -127,13 +127,20 @@ func (k *inspector) trySeals(m *machine, h int) {
 		x.follow(&v)
 	}
 	x.discarded = x.discarded && (v.Discarded || v.Skips || v.Sealed || v.Copying || v.Joining)
+	if !x.discarded {
+		x.removal, x.lacksRemoval = 0, false
+	}
 	damaged := x.lost || x.misled || len(m.scars) > 0
 	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged, discarded: x.discarded}
 	if !k.o.RareProbes || k.now == 0 || v.Sealed || k.sealsTried[point] {
 		return
 	}
 	k.sealsTried[point] = true
-	log := k.trySeal(m, h, &v).Evidence
+	report := k.trySeal(m, h, &v)
+	log := report.Evidence
+	if err := x.checkRemovalReported(report, &v); err != nil && after == "Checkpoint" {
+		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: shortLogCounts.after(describeTrial(nil))})
+	}
 	if after == "CommitInstall" || after == "Joined" { // the log has moved to another directory
 		if found := k.trySeal(m, h, &v, corruptMember).Evidence; log.Above(found) {
 			err := fmt.Errorf("it does not offer its readable log, which ends at index %d of term %d, to the next incarnation", log.Last, log.Term)

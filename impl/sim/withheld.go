@@ -14,6 +14,7 @@ import (
 type fullFollowers struct {
 	until map[follower]int64 // the time for which it must remember a full disk
 	sent  map[entryID]int    // the receiver of each uncommitted entry that it could have withheld
+	floor entryID            // the last one that it has announced, with the term in which it led
 }
 
 type follower struct {
@@ -44,7 +45,7 @@ func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Mess
 		}
 	}
 	if in != nil && (in.Raft.GetType() == raftpb.MsgSnap || in.Transfer != nil) && s.Replica.View().Skips {
-		s.evidence.discarded = true
+		s.evidence.discarded, s.evidence.lacksRemoval = true, true
 	}
 	for _, m := range out {
 		if k.now >= f.until[follower{m.Incarnation, m.Raft.GetTo(), m.Raft.GetTerm()}] {

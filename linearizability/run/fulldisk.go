@@ -13,7 +13,7 @@ import (
 // With the parameter disk-kib, a run ends with a removal on small disks:
 //
 //  1. The machines restart with the server's settings, on disks of different sizes.
-//  2. One client appends until it is refused, or has written more than the smallest disk holds. Another program may
+//  2. One client appends, and sometimes polls by time, until it is refused, or has written more than the smallest disk holds. Another program may
 //     take the free space of some disks meanwhile, also while their machines are down.
 //  3. The client removes so many messages that the others fit on every disk. Machines crash at random disk calls.
 //  4. Every replica must catch up, no disk may stay full, and an append must succeed.
@@ -25,7 +25,8 @@ const (
 	// The smallest disk has the size of messagesPerDisk messages, and so holds fewer than half as many.
 	messagesPerDisk = 64
 	// slackMessages is the room, in messages, for files that are partly deleted, for checkpoints and for the last append.
-	slackMessages = 14
+	slackMessages  = 14
+	appendsPerPoll = 5
 )
 
 // diskPercents are the sizes of the disks in one run, as percentages of the smallest. Three machines get the first
@@ -126,6 +127,11 @@ func (f *filling) appendOf(bytes int64) *op.Request {
 	return &op.Request{Kind: op.Append, Partition: op.Partition(f.partition), Payloads: []op.Payload{payload}}
 }
 
+// pollByTime returns a poll that is an op, and whose result depends on the messages' timestamps.
+func pollByTime(ts op.Timestamp) *op.Request {
+	return &op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Timestamp: ts, Max: 1, AutoCommit: true, Key: op.Key{Kind: op.Group, ID: 1}}
+}
+
 func (f *filling) fill(ctx context.Context) (stuck *sim.Obstacle, err error) {
 	limit := messagesPerDisk/2 + f.rand.IntN(messagesPerDisk/2)
 	if !f.longJournals {
@@ -140,6 +146,13 @@ func (f *filling) fill(ctx context.Context) (stuck *sim.Obstacle, err error) {
 			break
 		}
 		f.stored++
+		if f.stored%appendsPerPoll == 0 {
+			poll := pollByTime(0)
+			poll.Partition = op.Partition(f.partition)
+			if stuck, err = f.request(ctx, sim.Order{Request: poll, UntilFull: true}); stuck != nil || err != nil {
+				return stuck, err
+			}
+		}
 		if f.stored == crowdedAfter {
 			f.crowd()
 		}

@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/replica"
+	"purgelab/impl/sim"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/engine/tagged"
 	"purgelab/internal/suite"
@@ -49,6 +51,34 @@ func TestPurgesEndRushes(t *testing.T) {
 		removals += r.Coverage.FullDiskRemovals
 	}
 	require.GreaterOrEqual(t, removals, 8)
+}
+
+// claimsToServe is a replica that reports to serve whatever it has discarded.
+type claimsToServe struct{ *replica.Replica }
+
+func (m claimsToServe) View() replica.View {
+	v := m.Replica.View()
+	v.Serving = v.Serving || v.Discarded
+	return v
+}
+
+func TestWrongClaimsOfAFullReplicaFailTheRun(t *testing.T) {
+	suite.Integration(t)
+	lowersFloor := func(out *replica.Output) {
+		for _, m := range out.Messages {
+			if m.Raft.GetType() == raftpb.MsgForgetLeader {
+				m.Raft.Index = new(uint64(1))
+			}
+		}
+	}
+	for check, wrap := range map[string]func(*replica.Replica) sim.Member{
+		"floor-below-commit": func(r *replica.Replica) sim.Member { return &tampered{Replica: r, after: lowersFloor} },
+		"serves-discarded":   func(r *replica.Replica) sim.Member { return claimsToServe{r} },
+	} {
+		s := fullDiskSettings(0)
+		s.Clients, s.Tune, s.NoTrace = 4, s.Tune+",rushes=3", false
+		requireCaught(t, s, wrapReplicas(wrap), check)
+	}
 }
 
 func TestReplicaThatNeedsRoomToFreeRoomIsStuck(t *testing.T) {

@@ -201,10 +201,7 @@ func (r *rush) next() (sim.Order, bool) {
 	case len(earlier) == 0:
 		req = r.appendOf(r.messageBytes / 64)
 	case draw == 0:
-		req = &op.Request{
-			Kind: op.Poll, Strategy: op.AtTimestamp, Timestamp: earlier[r.rand.IntN(len(earlier))].Timestamp,
-			Max: 1, AutoCommit: true, Key: op.Key{Kind: op.Group, ID: 1},
-		}
+		req = pollByTime(earlier[r.rand.IntN(len(earlier))].Timestamp)
 	case draw == 1:
 		req = &op.Request{Kind: op.DeleteRecords, At: earlier[r.rand.IntN(1+r.rand.IntN(len(earlier)))].Position}
 		req.At.Offset++

@@ -1,0 +1,75 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/vfs"
+	"purgelab/model/op"
+)
+
+// A replica on a full disk gives up ops and messages. A mistake in that reaches a client only if a read, an election or a new
+// incarnation falls into a short window. This file therefore checks what such a replica claims:
+//
+//   - No op above the floor with which a leader gives way is committed.
+//   - A replica that serves can read its first message.
+//   - A compacted log that counts as intact has the removal of what the replica has discarded.
+//   - If it has, no power loss takes that removal away.
+
+// checkFullReplica runs after each step of a replica whose disk has a capacity.
+func (k *inspector) checkFullReplica(m *machine, h int, out []replica.Message) {
+	s := &m.members[h]
+	for i := range out {
+		if x := out[i].Raft; x.GetType() == raftpb.MsgForgetLeader { // this type announces a floor
+			k.checkFloor(m, h, x)
+		}
+	}
+	if !s.evidence.discarded {
+		return
+	}
+	v := s.Replica.View()
+	if !v.Serving || !v.Discarded || v.Purging || v.Facts.Start == v.Facts.End {
+		return
+	}
+	if _, err := s.Replica.Records(v.Facts.Start, 1); err != nil && !vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {
+		err = fmt.Errorf("it serves, but cannot read the message at its start, offset %d: %w", v.Facts.Start, err)
+		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: servesDiscarded})
+	}
+}
+
+// checkFloor checks the first announcement of a floor. A later leader may commit more before the last one.
+func (k *inspector) checkFloor(m *machine, h int, announcement *raftpb.Message) {
+	s, log := &m.members[h], &k.shards.lines[h].commits
+	floor := entryID{s.Incarnation, op.Number(announcement.GetIndex()) + s.Shift, announcement.GetTerm()}
+	if floor == s.full.floor {
+		return
+	}
+	s.full.floor = floor
+	if log.incarnation == floor.incarnation && log.term <= floor.term && log.last > floor.op {
+		err := fmt.Errorf("it gives way, and lets the next leader lack the ops after op %d, but op %d is committed", floor.op, log.last)
+		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: floorBelowCommit})
+	}
+}
+
+// followDiscard takes the event of a discard. Only one whose removal is not in the journal excuses the log.
+func (k *inspector) followDiscard(e *observe.Event) {
+	s := &k.machines[e.Replica].members[e.Partition]
+	r, ok := s.Replica.(interface{ Standing() replica.Standing })
+	x := &s.evidence
+	x.discarded, x.removal, x.lacksRemoval = true, e.Op, x.lacksRemoval || !ok || !r.Standing().Evidence.Intact
+	s.probeNext = true
+}
+
+// checkRemovalReported returns an error if the report after the checkpoint of a discard counts a log without the removal.
+func (e *evidence) checkRemovalReported(report replica.Standing, v *replica.View) error {
+	last, compacted := e.current().base-1+report.Evidence.Last, v.JournalFile > 1
+	if !e.discarded || !compacted || !report.Evidence.Intact || report.Copied || last >= e.removal {
+		return nil
+	}
+	return fmt.Errorf("its log counts as intact and ends at op %d, but it has discarded messages that op %d removes", last, e.removal)
+}
