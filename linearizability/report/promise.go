@@ -62,11 +62,13 @@ var promises = map[string]string{
 	"RemovalFreesRecords":  "A removal that succeeds frees the requested records, except for those that the clamp keeps.",
 
 	"IntactLogIsWhole":        "A log that counts as intact holds every message that it retains.",
-	"KeepsAcknowledged":       "A full replica keeps the committed ops that it has acknowledged.",
+	"KeepsAcknowledged":       "A full replica keeps the ops that it has acknowledged.",
 	"LeaderHasCommitted":      "No election drops a committed op.",
-	"PollsHaveResults":        "A replica that has discarded messages can apply every poll in its journal.",
+	"MajorityHasCommitted":    "Every majority can rebuild the committed ops, although full replicas skip some.",
+	"RemovalOutlastsCut":      "No power loss keeps a discard and takes its removal out of the journal.",
+	"PollsHaveResults":        "Only a poll that arrives after a discard can lack its result.",
 	"RemovalIsApplied":        "A requested removal commits, and reaches each replica on whose disk the retained messages fit.",
-	"TakesOpsWithoutMessages": "A replica that holds the last removal helps to commit every op but an append.",
+	"TakesOpsWithoutMessages": "A replica helps to commit every op but an append.",
 	"OnlyRemovedDiscarded":    "A replica discards only messages below a committed removal.",
 	"RemovalFreesDisk":        "Once a committed removal leaves messages that fit, every replica catches up and frees the others.",
 

@@ -14,7 +14,7 @@ Never == FALSE
 CutOfAllOps == Start(last)
 
 (* The replica refuses every poll until it has applied the removal. *)
-AnyPollInADiscard(n) == IsPoll(n) /\ ~Serving
+NoPollInADiscard(n) == (IsAppend(n) => Free > 0) /\ (IsPoll(n) => Serving)
 
 (* It discards without evaluating the polls in its journal. *)
 NoPolls(cut) == {}
@@ -24,8 +24,14 @@ EmptyJournal ==
     /\ Stalled /\ CutInJournal > mem.cut
     /\ mem' = [mem EXCEPT !.cut = CutInJournal] /\ ckpt' = mem'
     /\ segments' = {x \in segments : x >= CutInJournal}
-    /\ journal' = {} /\ last' = mem.applied
-    /\ UNCHANGED <<leader, snapshot, world>>
+    /\ journal' = {} /\ last' = mem.applied /\ synced' = last'
+    /\ UNCHANGED <<leader, gap, snapshot, world>>
+
+(* It discards without an fsync of the ops that it has not applied. *)
+SyncedForCheckpoint == Max({synced, mem.applied})
+
+(* An install drops the ops after the snapshot. *)
+SnapshotsOp == snapshot
 
 (* The replica serves, or its log counts as intact, whatever it has discarded. *)
 Always == TRUE
