@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
@@ -26,11 +27,12 @@ type Clients struct {
 	// staleLeader returns a machine that a client's stale metadata names as the leader, or 0.
 	staleLeader func() int
 
-	list      []client
-	processes int // next process identity
-	renewals  int // recreations started so far
-	producers producers
-	strays    strays
+	list        []client
+	processes   int // next process identity
+	renewals    int // recreations started so far
+	producers   producers
+	strays      strays
+	sessionless []*op.Request // see hasClosed
 }
 
 // A client runs one operation at a time. It registers a session before its first mutation of a
@@ -167,12 +169,25 @@ func (c *Clients) begin(cl *client) {
 		cl.sequence[p] += 1 + c.sequenceGap()
 		r.Session, r.Sequence = cl.sessions[p], cl.sequence[p]
 	}
+	if cl.order.Sessionless {
+		c.sessionless = append(c.sessionless, r)
+	}
 	cl.call = &Call{Client: cl.id, Process: cl.process, Request: r}
 	if c.o.byIntent(r) && cl.order.Topic {
 		r.Expected = nil
 		c.invokeSiblings(cl)
 	}
 	c.invoke(cl, cl.call)
+}
+
+// hasClosed reports whether q is a late copy of a request without a session. Nothing would keep it from taking effect again, so
+// its client closes the connections at the end of the call.
+func (c *Clients) hasClosed(q requestPacket) bool {
+	if !slices.Contains(c.sessionless, q.req) {
+		return false
+	}
+	call := c.list[c.o.clientOf(q.token)].call
+	return call == nil || call.Request != q.req
 }
 
 // numbered reports whether a request carries a session and a sequence number. A purge that goes

@@ -15,7 +15,7 @@ import (
 //	lost     A fault has removed files of the member that wrote the log.
 //	misled   The replica has acted on something wrong, and has not run as a voter since: it has booted beside a scar,
 //	         has gone on after a wrong read, or was told of damage for which the disk has no flag.
-//	discard  The replica has discarded messages on a full disk, and no later checkpoint includes their removal. Or it has
+//	discard  The replica has discarded messages on a full disk, and its journal may lack their removal. Or it has
 //	         skipped ops there, and no snapshot has replaced them.
 //
 // A wrong read on which a voter stops is therefore no reason, because the flag makes the replica verify its data again.
@@ -87,7 +87,7 @@ func (e *evidence) isFlagged(disk *crashfs.Disk) bool {
 
 // mayDiscount reports whether there is a reason why the replica's log does not count.
 func (e *evidence) mayDiscount(disk *crashfs.Disk, scars []uint64) bool {
-	return e.lost || e.misled || e.discarded || e.hasScar(disk, scars)
+	return e.lost || e.misled || e.lacksRemoval || e.hasScar(disk, scars)
 }
 
 // journalsUnder returns the journal of each data directory in a replica's directory.

@@ -45,7 +45,7 @@ func (c *Cluster) deliverRequest(to int, slot int32) {
 		c.Effects.ToDead++
 		return
 	}
-	if !c.o.mayRepeat(q.req, c.now) {
+	if !c.o.mayRepeat(q.req, c.now) && !c.Clients.hasClosed(q) {
 		c.serve(&c.machines[to], q)
 	}
 }

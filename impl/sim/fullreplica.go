@@ -17,6 +17,7 @@ import (
 // incarnation falls into a short window. This file therefore checks what such a replica claims:
 //
 //   - No op above the floor with which a leader gives way is committed.
+//   - The removal for which a replica discards is committed.
 //   - A replica that serves can read its first message.
 //   - A compacted log that counts as intact has the removal of what the replica has discarded.
 //   - If it has, no power loss takes that removal away.
@@ -63,6 +64,10 @@ func (k *inspector) followDiscard(e *observe.Event) {
 	x := &s.evidence
 	x.discarded, x.removal, x.lacksRemoval = true, e.Op, x.lacksRemoval || !ok || !r.Standing().Evidence.Intact
 	s.probeNext = true
+	if committed := max(s.Replica.View().Committed, k.shards.lines[e.Partition].commits.last); e.Op > committed {
+		err := fmt.Errorf("it discards the messages that op %d removes, but only op %d is committed", e.Op, committed)
+		k.report(Refusal{Replica: e.Replica, Partition: e.Partition, Err: err, check: discardBeforeCommit, action: e.Action})
+	}
 }
 
 // checkRemovalReported returns an error if the report after the checkpoint of a discard counts a log without the removal.

@@ -53,6 +53,7 @@ var (
 	retriesWithoutPause   = check{property: "NoStuckReplica", name: "retries-without-pause"}
 	appendToFullDisk      = check{property: "NoStuckReplica", name: "append-to-full-disk"}
 	floorBelowCommit      = check{property: "CommittedPrefixSafe", name: "floor-below-commit"}
+	discardBeforeCommit   = check{property: "NoHiddenFresh", name: "discard-before-commit"}
 	servesDiscarded       = check{property: "NoHiddenFresh", name: "serves-discarded"}
 	fileNotClosed         = check{property: "NoStuckReplica", name: "file-not-closed"}
 	shutdownNotDurable    = check{property: "AckDurable", name: "shutdown-not-durable", trial: "a power loss"}

@@ -147,6 +147,9 @@ func (k *inspector) trySeals(m *machine, h int) {
 			k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: logNotReported.after(describeTrial([]trialStep{corruptMember}))})
 		}
 	}
+	if after == "Checkpoint" && x.discarded {
+		k.trySeal(m, h, &v, powerLoss)
+	}
 	var trials [][]trialStep
 	switch {
 	case k.o.Replicas == 1 || m.store != nil: // a restart would use the real store

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/impl/storage/engine"
@@ -53,6 +54,14 @@ func TestPurgesEndRushes(t *testing.T) {
 	require.GreaterOrEqual(t, removals, 8)
 }
 
+// A corrupt disk ends this run's rush while its purge is being retried.
+func TestWorkloadWaitsForThePurgeOfARush(t *testing.T) {
+	r, err := Run(t.Context(), Settings{Seed: 4244, Explore: true, Vary: true, NoTrace: true})
+	require.NoError(t, err)
+	_, reason := r.FirstFailure()
+	require.Equal(t, verdict.Pass, r.Verdict, reason)
+}
+
 // claimsToServe is a replica that reports to serve whatever it has discarded.
 type claimsToServe struct{ *replica.Replica }
 
@@ -60,6 +69,16 @@ func (m claimsToServe) View() replica.View {
 	v := m.Replica.View()
 	v.Serving = v.Serving || v.Discarded
 	return v
+}
+
+// laterRemovals reports each discard for an op that does not exist yet.
+type laterRemovals struct{ observe.Sink }
+
+func (s laterRemovals) Observe(e observe.Event) {
+	if e.Action == observe.Discard {
+		e.Op += 1000
+	}
+	s.Sink.Observe(e)
 }
 
 func TestWrongClaimsOfAFullReplicaFailTheRun(t *testing.T) {
@@ -71,13 +90,18 @@ func TestWrongClaimsOfAFullReplicaFailTheRun(t *testing.T) {
 			}
 		}
 	}
-	for check, wrap := range map[string]func(*replica.Replica) sim.Member{
-		"floor-below-commit": func(r *replica.Replica) sim.Member { return &tampered{Replica: r, after: lowersFloor} },
-		"serves-discarded":   func(r *replica.Replica) sim.Member { return claimsToServe{r} },
+	for check, open := range map[string]opener{
+		"floor-below-commit": wrapReplicas(func(r *replica.Replica) sim.Member { return &tampered{Replica: r, after: lowersFloor} }),
+		"serves-discarded":   wrapReplicas(func(r *replica.Replica) sim.Member { return claimsToServe{r} }),
+		"discard-before-commit": changeConfig(func(c *replica.Config) {
+			if c.Sink != nil {
+				c.Sink = laterRemovals{c.Sink}
+			}
+		}),
 	} {
 		s := fullDiskSettings(0)
 		s.Clients, s.Tune, s.NoTrace = 4, s.Tune+",rushes=3", false
-		requireCaught(t, s, wrapReplicas(wrap), check)
+		requireCaught(t, s, open, check)
 	}
 }
 

@@ -83,11 +83,13 @@ func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *si
 		} else {
 			stuck, err = inTurn(ctx, f.rush, f.purgeAll)
 		}
-		if errors.Is(err, errUnsound) {
-			err = nil
-		}
 		c.Faults.EnlargeDisks()
-		m.script.paused, m.script.rush, m.script.orders = false, nil, nil
+		m.script.rush, m.script.orders = nil, nil
+		if errors.Is(err, errUnsound) { // a purge without a session must end first, because each of its retries may take effect
+			f.restartMinority()
+			err = m.work(ctx, s, never)
+		}
+		m.script.paused = false
 		if stuck == nil {
 			c.Clients.Resume()
 		}
