@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -123,16 +122,6 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	return exitWith(code)
 }
 
-// Garbage collector settings for "purgelab check". readingGCPercent applies while a history is read,
-// and while a short one is checked. With more than longHistory operations the collector runs more
-// often, and with more than hugeHistory so often that a million operations fit in 1 GiB.
-const (
-	readingGCPercent = 150
-	hugeGCPercent    = 16
-	longHistory      = 200_000
-	hugeHistory      = 800_000
-)
-
 // checkLine is the verdict on one history.
 type checkLine struct {
 	File       string               `json:"file"`
@@ -155,12 +144,11 @@ type checkLine struct {
 
 // check checks one history, and prints the result to the writer text.
 func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string, page string) (*checkLine, error) {
-	debug.SetGCPercent(readingGCPercent)
+	resumeCollection := postponeCollection()
 	h, c, err := f.read(cmd, paths)
-	if err == nil && h.Len() > hugeHistory {
-		debug.SetGCPercent(hugeGCPercent)
-	} else if err == nil && h.Len() > longHistory {
-		debug.SetGCPercent(check.GCPercent)
+	resumeCollection()
+	if err == nil {
+		paceCollection(h.Len())
 	}
 	switch {
 	case err != nil:

@@ -99,6 +99,10 @@ type Ask struct {
 	OfPoll bool
 	// Gradual marks a purge with Keep that removes one message at a time, as a lowered limit does.
 	Gradual bool
+	// Tombstone marks an append whose messages delete their subject. Their payloads only name them.
+	Tombstone bool
+	// ReadCommitted marks a poll or a list-offsets that ignores aborted messages, and stops at the oldest open transaction.
+	ReadCommitted bool
 	// NoReply marks a write that the broker is not meant to answer, as with Kafka's acks=0.
 	NoReply bool
 	Rollup  Rollup    // for append
@@ -117,13 +121,9 @@ type Ask struct {
 	// DedupID, if not empty, is the identity by which the broker recognizes the retries of an append, whatever
 	// their payloads. Such an append has one message.
 	DedupID string
-	// Tombstone marks an append whose messages delete their subject. Their payloads only name them.
-	Tombstone bool
 	// Transaction, if not empty, names the transaction of an append or an end-transaction. After an end, it may name the next one.
 	Transaction string
 	Committed   *bool // for end-transaction; false asks for an abort
-	// ReadCommitted marks a poll or a list-offsets that ignores aborted messages, and stops at the oldest open transaction.
-	ReadCommitted bool
 	// Wire is nil unless a recorder has seen the request on its way to the broker.
 	Wire *Wire
 }
