@@ -121,8 +121,9 @@ func TestNATSFileStore(t *testing.T) {
 			cause:    fmt.Sprintf(unsyncedCause, `unlink of msgs/<n>\.blk`),
 			report:   `\nthe removal of msgs/\d+\.blk`,
 		}, {
+			// A checkpoint does not sync the tombstones that recovery has read either.
 			row: "A repeated purge is acknowledged", shownBy: 9,
-			violates: []vectors.Guarantee{vectors.DurableRemoval},
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableRemoval},
 			cause:    fmt.Sprintf(inheritedCause, `msgs/<n>\.blk`),
 			calls:    `^(write|fsync) msgs/\d+\.blk`,
 			report:   `\]; crash; recover; delete records`,
