@@ -21,7 +21,7 @@ const smallBroker = "testdata/small-broker"
 var firstFailure = regexp.MustCompile(`fail in [1-9]`)
 
 // The guide's searches take minutes, so the test shortens them, and changes nothing else. A search whose verdict the guide
-// states must reach that verdict, and the nightly suite runs it in full. nisshi takes half an hour to compile, so the test only checks the flags of its command.
+// states must reach that verdict, and the nightly suite runs it in full.
 func TestBrokerGuide(t *testing.T) {
 	suite.E2E(t, "nats")
 	suite.E2E(t, "redis")
@@ -41,7 +41,7 @@ func TestBrokerGuide(t *testing.T) {
 		}
 		switch {
 		case mentions(recordInGuide): // see TestRecordGuide
-		case mentions("nisshi"):
+		case mentions("cleanup=compact"): // see TestKafkaIsSearchedForWhatCompactionForgets
 			requireProbeFlags(t, step.Text)
 		case mentions("go install"):
 			// This flag only saves time: the probe's tests build this release with it, so it is compiled once.

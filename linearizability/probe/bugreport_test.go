@@ -160,6 +160,10 @@ var fetchedKafkaCommand = regexp.MustCompile("or `(java -cp .*? Repro.java)` wit
 
 func requireKafkaProgramReproduces(t *testing.T, steps string) {
 	_, report := reportOf(t, "kafka", steps)
+	requireKafkaReportReproduces(t, report)
+}
+
+func requireKafkaReportReproduces(t *testing.T, report string) {
 	command := fetchedKafkaCommand.FindStringSubmatch(report)
 	require.NotNil(t, command, report)
 	t.Setenv("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1 -Djava.io.tmpdir="+t.TempDir())

@@ -69,6 +69,8 @@ type Search struct {
 	WildcardShapes []Settings
 	// Lifecycle holds the settings that enable the requests which create or delete something.
 	Lifecycle Settings
+	// Compaction holds the settings of a compacted topic whose tombstones expire at once, or is nil.
+	Compaction Settings
 	// Idle is the pause in which the broker's background work can run. 0 selects a second.
 	Idle time.Duration
 }
@@ -311,6 +313,8 @@ type Violation struct {
 	Promise, Reason string
 	// Waiver, if not empty, accepts the violation.
 	Waiver Waiver
+	// OfKeys is set if the replicas of a compacted topic disagree. The broker's other topics are not affected.
+	OfKeys bool
 }
 
 // Checked returns the violation in the form of the checker's own.

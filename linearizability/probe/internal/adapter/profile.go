@@ -31,6 +31,9 @@ type Profile struct {
 	// Limits are the topic's limits. MaxAge and AckWait are separate, because the probe also waits for them to pass.
 	Limits          history.Limits `json:"-"`
 	MaxAge, AckWait time.Duration  `json:"-"`
+	// SegmentAge is 0 unless the topic is compacted. An append that comes so long after the previous one closes their
+	// segment, which makes the cleaner run. TombstoneAge is as in history.Limits, or 0 if it is not known.
+	SegmentAge, TombstoneAge time.Duration `json:"-"`
 	// MaxMessageBytes, if not 0, is the largest payload that the topic's settings allow.
 	MaxMessageBytes int `json:"-"`
 	// RefusesPurges means that the topic's settings forbid every purge.
@@ -85,6 +88,7 @@ func (p *Profile) declaredLimits(paddedTo int) history.Limits {
 		return strconv.FormatInt(d.Microseconds(), 10)
 	}
 	l := p.Limits
+	l.TombstoneAge = micros(p.TombstoneAge)
 	if l.Age, l.AckWait = micros(p.MaxAge), cmp.Or(micros(p.AckWait), l.AckWait); l.Bytes > 0 {
 		l.PaddedTo = uint32(paddedTo)
 	}

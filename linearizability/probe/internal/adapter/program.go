@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -54,6 +55,10 @@ type ReportStep struct {
 	Action   Action
 	Role     string // all, leader or follower
 	Pause    time.Duration
+	// Spares holds the messages with which each pass of Clean is caused and seen. Blocked is set if an open transaction
+	// may hold the cleaner up.
+	Spares  [][]op.Payload
+	Blocked bool
 	// Races is set if the step begins Delay after the previous one began. Raced is then set in that one.
 	Races, Raced bool
 	Delay        time.Duration

@@ -49,7 +49,8 @@ type MetadataLeading interface {
 	CheckMetadata(context.Context) error
 }
 
-// The program of a bug report performs these for a broker that takes its snapshots ByRestart.
+// The program of a bug report performs these for a broker that takes its snapshots ByRestart, and the second also
+// on a compacted topic.
 const (
 	RestartOthers Action = "restart-others" // the nodes that are running
 	MakeLeader    Action = "make-leader"    // the node that was stopped last

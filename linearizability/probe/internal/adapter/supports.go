@@ -34,6 +34,8 @@ func (p *Profile) Supports(o *operation.Op) error {
 		}
 	case ask.Key != "" && !slices.Contains(Keys, ask.Key):
 		return fmt.Errorf("the consumers are %v, not %s", Keys, ask.Key)
+	case ask.Transaction != "" && ask.DedupID != "":
+		return errors.New("an append takes transactional_id or dedup_id, not both")
 	case ask.At != nil && ask.Keep != nil:
 		return errors.New("a purge takes at or keep, not both")
 	}

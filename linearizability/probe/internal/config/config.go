@@ -114,7 +114,7 @@ func TargetNames() (names []string) {
 
 // Optional lists the values of Options.Without.
 func Optional() (names []string) {
-	for _, f := range adapter.Omittable {
+	for _, f := range slices.Concat(adapter.Omittable, adapter.CompactionFeatures) {
 		names = append(names, string(f))
 	}
 	return append(names, adapter.OmittableChecks...)

@@ -32,8 +32,7 @@ const (
 func (x *Scripts) Next(left Time) Task {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	var best *failed
-	var untested []*failed
+	var worthy, untested []*failed
 	underWay := map[string]bool{}
 	for _, f := range x.open {
 		underWay[f.family] = underWay[f.family] || f.shrinking
@@ -47,25 +46,50 @@ func (x *Scripts) Next(left Time) Task {
 			untested = append(untested, f)
 		}
 		// A failure of several topics takes many replays of a whole batch, so one of its kind is enough.
-		worth := f.leads() || f.New.Shrunk != nil || f.finding.Others == nil && (spare || x.followed[f.kind] < maxSimilar)
-		if worth && (best == nil || cmp.Or(x.rank(f)-x.rank(best), f.New.Harm().Rank()-best.New.Harm().Rank(), cmp.Compare(f.number, best.number)) < 0) {
-			best = f
+		if f.leads() || f.New.Shrunk != nil || f.finding.Others == nil && (spare || x.followed[f.kind] < maxSimilar) {
+			worthy = append(worthy, f)
 		}
 	}
-	if len(untested) > 0 && (best == nil || x.rank(best) > 0 && slices.Contains(untested, best)) {
+	slices.SortStableFunc(worthy, func(a, b *failed) int {
+		return cmp.Or(x.rank(a)-x.rank(b), a.New.Harm().Rank()-b.New.Harm().Rank(), cmp.Compare(a.number, b.number))
+	})
+	if len(untested) > 0 && (worthy == nil || x.rank(worthy[0]) > 0 && slices.Contains(untested, worthy[0])) {
 		return x.attribution(untested)
-	} else if best == nil {
+	} else if worthy == nil {
 		return nil
 	}
-	best.shrinking = true
-	x.followed[best.kind]++
-	x.followed[string(best.New.Classes[0])]++
-	return func(ctx, limited context.Context) error {
-		shrunk := best.New.Shrunk
-		if shrunk == nil {
-			shrunk = x.reducer.Shrink(ctx, limited, best.New)
+	return x.shrinking(x.withCompanions(worthy))
+}
+
+// withCompanions returns the first failure. If it can share its replays, the first such failure of each other family follows.
+func (x *Scripts) withCompanions(worthy []*failed) []*failed {
+	shares := func(f *failed) bool { return f.New.Shrunk == nil && x.reducer.SharesReplays(f.New) }
+	chosen := []*failed{worthy[0]}
+	for _, f := range worthy[1:] {
+		if shares(chosen[0]) && shares(f) && !slices.ContainsFunc(chosen, func(other *failed) bool { return other.family == f.family }) {
+			chosen = append(chosen, f)
 		}
-		return x.addShrunk(best, shrunk, limited.Err() != nil)
+	}
+	return chosen
+}
+
+// shrinking returns the task that shrinks the result of withCompanions, and writes the reports.
+func (x *Scripts) shrinking(failures []*failed) Task {
+	var suspects []*reduce.Suspect
+	for _, f := range failures {
+		f.shrinking, suspects = true, append(suspects, f.New)
+		x.followed[f.kind]++
+		x.followed[string(f.New.Classes[0])]++
+	}
+	return func(ctx, limited context.Context) (err error) {
+		shrunk := []*reduce.Shrunk{suspects[0].Shrunk}
+		if shrunk[0] == nil {
+			shrunk = x.reducer.ShrinkEach(ctx, limited, suspects)
+		}
+		for i, f := range failures {
+			err = errors.Join(err, x.addShrunk(f, shrunk[i], limited.Err() != nil))
+		}
+		return err
 	}
 }
 

@@ -70,11 +70,13 @@ type Conditions struct {
 	// Hurried shortens the wait for a kind of wrong counter that has already outlasted a whole wait. It needs a
 	// baseline, because only the comparison repeats such a violation with the whole wait before it counts.
 	Hurried bool
+	// Fresh rules out the broker of an earlier script.
+	Fresh bool
 
 	// The remaining fields apply to a script that is alone.
 
-	// Quick shortens the waits, and lets the script use the broker of an earlier one unless Fresh is set.
-	Quick, Fresh bool
+	// Quick shortens the waits, and lets the script use the broker of an earlier one.
+	Quick bool
 	// FirstTopicOnly leaves the further topics of a script unchecked.
 	FirstTopicOnly bool
 	// Disk, if not empty, replaces the probe's kind of disk.

@@ -98,7 +98,7 @@ func (s *Script) repaired(original *Script) *Script {
 		if step.Races && !(raceable && mayRace(steps, &step)) {
 			step.Races, step.Delay = false, 0
 		}
-		valid = valid && checkHold(steps, &step) == nil
+		valid = valid && checkHold(steps, &step) == nil && checkTransaction(steps, &step) == nil
 		if raceable = valid || step.Races; valid {
 			steps = append(steps, step)
 		} else if n := len(steps); n > 0 && steps[n-1].hitsRequest() {

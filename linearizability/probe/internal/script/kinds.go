@@ -15,7 +15,7 @@ import (
 
 // changes reports whether the step can change the broker's state.
 func (s *Step) changes() bool {
-	return s.IsFault() || s.inOutage() || s.Verb == Close || s.Verb == Case || s.Verb == NoWriteBack || s.IsRequest() && !s.isRead()
+	return s.IsFault() || s.inOutage() || s.Verb == Close || s.Verb == Case || s.Verb == Clean || s.Verb == NoWriteBack || s.IsRequest() && !s.isRead()
 }
 
 // SyncsCreation reports whether the disks are written back once the topic exists. Scripts do so by default, because a broker

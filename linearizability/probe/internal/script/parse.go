@@ -31,7 +31,7 @@ var plainVerbs = []string{Heal, Elect, Snapshot, KillCatchUp, CatchUp, Read, Clo
 
 // allVerbs lists the words with which a step can begin.
 func allVerbs() []string {
-	all := slices.Concat(requestVerbs, slices.Sorted(maps.Values(verbs)), plainVerbs, []string{Wait, CheckSpace, Case})
+	all := slices.Concat(requestVerbs, slices.Sorted(maps.Values(verbs)), plainVerbs, []string{Wait, CheckSpace, Case, Clean})
 	for _, f := range fault.Table {
 		if fault.OfStep(f.Verb) != nil {
 			all = append(all, f.Verb)
@@ -172,6 +172,10 @@ func (p *parser) step(number int, words []string) (err error) {
 		s.Delay, err = parseDuration(args[0])
 	case s.Verb == Wait || s.Verb == CheckSpace:
 		err = fmt.Errorf("%s takes one time, such as 2s", s.Verb)
+	case s.Verb == Clean && len(args) == 1:
+		s.Passes, err = count("the number of passes", args[0], maxPasses)
+	case s.Verb == Clean:
+		err = errors.New("clean takes a number of passes, such as 4")
 	case s.Verb == Case && len(args) == 1 && caseName.MatchString(args[0]):
 		s.Name = args[0]
 	case s.Verb == Case:
@@ -257,8 +261,8 @@ func (p *parser) request(s *Step, args []string) (err error) {
 			err = fmt.Errorf("unknown field %q%s; the fields are %s", name, spelling.Hint(name, requestFields), strings.Join(requestFields, ", "))
 		case twice || text == "":
 			err = fmt.Errorf("expected each field once, as NAME=VALUE, not %q", arg)
-		case name == "dedup_id" && !messageName.MatchString(text):
-			err = fmt.Errorf("dedup_id takes a name such as m1, not %q", text)
+		case (name == "dedup_id" || name == "transactional_id") && !messageName.MatchString(text):
+			err = fmt.Errorf("%s takes a name such as m1, not %q", name, text)
 		case name == "at" && reference.MatchString(text):
 			s.At, err = p.reference(text)
 			value[name] = 0
@@ -288,7 +292,7 @@ func (p *parser) request(s *Step, args []string) (err error) {
 			return fmt.Errorf("%s=%v has no meaning for %s", name, value[name], s.name())
 		}
 	}
-	return nil
+	return checkTransaction(p.Steps, s)
 }
 
 // requestFields lists the names that a request in a script may use in its NAME=VALUE arguments.

@@ -67,7 +67,8 @@ type Played struct {
 	Excused bool
 	// Failed is the error that a request got although no fault was active or raced with it.
 	Failed error
-	// Unanswered is the error of a purge that the script sent during a fault, and that the running nodes never answered.
+	// Unanswered is the error of a purge, or of any write of a script that compacts, that the script sent during a fault,
+	// and that the running nodes never answered.
 	Unanswered error
 	// RaceError is the error that the step got while it raced with another request, and no other fault was active.
 	RaceError error
@@ -112,6 +113,9 @@ func (s *Script) Check(profile *adapter.Profile) error {
 		o := step.request()
 		if step.Verb == Snapshot && !profile.Has(adapter.Snapshot) {
 			return fmt.Errorf("line %d: %s needs a cluster that the probe starts, and an adapter with that feature", step.Line, Snapshot)
+		}
+		if step.Verb == Clean && profile.SegmentAge == 0 {
+			return fmt.Errorf("line %d: %s needs a compacted topic, as with the setting cleanup=compact of kafka", step.Line, Clean)
 		}
 		if !step.IsRequest() {
 			continue
@@ -179,7 +183,7 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		} else if s.interruptsRecreation(from, to) {
 			err = cmp.Or(p.recreateUnderFault(ctx, from), ctx.Err(), stage.Traffic.Err())
 			continue
-		} else if s.beginsTransfer(from) {
+		} else if s.beginsOutage(from) {
 			err = p.beginOutage(ctx, from)
 		} else if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
 			err = p.race(ctx, from, to)
@@ -191,6 +195,8 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		}
 		if err == nil && from > 0 && s.Steps[from-1].hitsRequest() {
 			err = p.awaitCall(ctx, from-1)
+		} else if err == nil && !s.Steps[from].AtCall() {
+			err = p.awaitMarkers(ctx, from, to)
 		} else if err == nil && s.Steps[from].Target.Recovery {
 			err = p.note(from, func() error { return p.awaitCall(ctx, from) })
 		}
@@ -202,6 +208,8 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 	readBack := p.player.ReadBack
 	if stage.Brief {
 		readBack = p.player.ReadBriefly
+	} else if s.Compacts() {
+		readBack = p.player.ReadKeys
 	}
 	if err == nil {
 		err = p.note(len(s.Steps), func() error { return p.afterHeal(ctx, readBack) })
@@ -257,6 +265,8 @@ func (p *play) control(ctx context.Context, step int) error {
 			return errors.Join(err, p.Await(ctx, p.player.Recover))
 		}
 		return err
+	case Clean:
+		return p.clean(ctx, step)
 	case Snapshot:
 		return p.snapshot(ctx)
 	case KillCatchUp:
@@ -383,7 +393,7 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 func (p *play) send(ctx context.Context, client, step int, races bool) error {
 	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
 	played, mayFail, send := &p.played[step], races || p.Nemesis.Active(), p.player.SendPatiently
-	if step > 0 && p.Steps[step-1].Holds() {
+	if step > 0 && p.Steps[step-1].Holds() || !races && p.Compacts() { // the request may wait until the others have given up a node
 		send = p.player.SendDelayed
 	} else if mayFail && (races || !p.Transfers()) { // see beginOutage
 		send = p.player.Send

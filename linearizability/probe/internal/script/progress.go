@@ -56,6 +56,8 @@ func (p *play) noteFailure(ctx context.Context, step int, request *operation.Op,
 		played.Failed, played.unserved = failure, request
 	case !races && request.Removes():
 		p.purgeDuringFault(ctx, played, operation.Op{F: request.F, Ask: request.Ask}, failure)
+	case !races && request.Writes() && p.Compacts():
+		played.Unanswered = failure
 	case races && !p.Nemesis.Active():
 		played.failInRace(request, failure)
 	}

@@ -43,6 +43,7 @@ const (
 	Read      = "read"       // reads the log and the bookmarks
 	Close     = "close"      // closes the connection that polls the consumers
 	Case      = "case"       // runs the protocol case Step.Name
+	Clean     = "clean"      // makes the cleaner pass over the log Step.Passes times
 	// These need a node that is down.
 	Snapshot    = fault.Snapshot
 	KillCatchUp = fault.KillCatchUp
@@ -87,6 +88,7 @@ type Step struct {
 	Target fault.Target  // of a fault at a call
 	Ask    operation.Ask // of a request
 	Name   string        // of a protocol case
+	Passes int           // of Clean
 	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
 	At, Time Reference
 	// Own is set for a step that only spells out what the probe does by itself after the script. It is no
@@ -129,7 +131,9 @@ func (s *Step) isAck() bool { return s.Verb == operation.Settle || s.Verb == ope
 
 func (s *Step) isPull() bool { return s.Verb == operation.Poll && s.Ask.Strategy == op.Next }
 
-func (s *Step) isPlainAppend() bool { return s.Verb == operation.Append && !s.isPurge() }
+func (s *Step) isPlainAppend() bool {
+	return s.Verb == operation.Append && !s.isPurge() && s.compactionKind() == ""
+}
 
 func (s *Step) isPurge() bool {
 	o := s.request()
@@ -183,6 +187,8 @@ func (s *Step) String() string {
 	switch {
 	case s.Verb == Wait || s.Verb == CheckSpace:
 		words = append(words, duration(s.Delay))
+	case s.Verb == Clean:
+		words = append(words, fmt.Sprint(s.Passes))
 	case s.Role != "":
 		words = append(append(words, string(s.Role)), s.targetWords()...)
 	case s.IsRequest():
@@ -268,10 +274,10 @@ func (s *Script) Clients() int {
 
 // Purges returns the distinct purge variants that the script uses, sorted. A variant is the
 // request's name followed by the names of its arguments. For example, a purge with a subject filter
-// is "purge subject".
+// is "purge subject". Tombstones and the ends of transactions count too.
 func (s *Script) Purges() (kinds []string) {
 	for i := range s.Steps {
-		if s.Steps[i].isPurge() {
+		if s.Steps[i].isPurge() || s.Steps[i].leavesRemoval() {
 			kinds = append(kinds, s.Steps[i].kind())
 		}
 	}
@@ -286,7 +292,7 @@ func (s *Script) Outline() []string {
 	var names, distinct []string
 	for i := range s.Steps {
 		step, name := &s.Steps[i], s.Steps[i].name()
-		if step.isPull() || step.Verb == operation.Append {
+		if step.isPull() || step.Verb == operation.Append || step.Verb == operation.EndTransaction {
 			name = step.kind()
 		}
 		if s.isRetry(i) {
@@ -326,6 +332,8 @@ func (s *Step) kind() string {
 	switch {
 	case s.Verb == operation.Purge:
 		return strings.Join(append([]string{s.Verb}, slices.Sorted(maps.Keys(s.fields()))...), " ")
+	case s.compactionKind() != "":
+		return s.compactionKind()
 	case s.isPull():
 		return "pull"
 	case s.Ask.Rollup != operation.NoRollup:

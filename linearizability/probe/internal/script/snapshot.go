@@ -46,10 +46,20 @@ func (s *Script) beginsTransfer(i int) bool {
 	return s.Steps[i].IsFault() && next >= 0 && s.Steps[i+1+next].Verb == Snapshot
 }
 
+// beginsOutage reports whether a step stops one node, after which the script needs the others to serve all its requests.
+func (s *Script) beginsOutage(i int) bool {
+	return s.beginsTransfer(i) || s.Nodes > 1 && s.Steps[i].stopsOne() && s.RaceEnd(i) == i+1 && s.Compacts()
+}
+
 // beginOutage runs such a step. The node first gets all earlier writes, and the others then elect their
 // leaders, so that the script alone decides what the node misses.
 func (p *play) beginOutage(ctx context.Context, step int) error {
 	p.Nemesis.Idle(ctx, p.player.Snapshots().CommitDelay)
+	if p.Compacts() && !p.Nemesis.Active() {
+		if err := p.Await(ctx, p.player.AwaitReplicas); err != nil {
+			return err
+		}
+	}
 	if err := p.race(ctx, step, step+1); err != nil {
 		return err
 	}

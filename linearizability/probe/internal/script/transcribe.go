@@ -93,7 +93,7 @@ func requests(ops []operation.Op) (steps []timed) {
 		}
 		s := Step{Verb: o.F, Ask: o.Ask, Line: o.Line}
 		s.Ask.Session, s.Ask.Sequence, s.Ask.Intent, s.Ask.Incarnation, s.Ask.Expected = 0, nil, 0, 0, nil
-		s.Ask.Gradual = false // the client sets it, according to the settings of the replay
+		s.Ask.Gradual, s.Ask.Wire = false, nil // the client sets them, according to the settings of the replay
 		if s.Ask.Key != "" && s.Ask.Key != operation.NewConsumer && !slices.Contains(adapter.Keys, s.Ask.Key) {
 			s.Ask.Key = adapter.Keys[0] // replaces a channel's name with a standard consumer
 		}

@@ -78,7 +78,7 @@ func (k *Shrinker) smallestPart(ctx context.Context, starts []*Script) (smallest
 	var batches sync.WaitGroup
 	for i, s := range starts {
 		if parts[i] = []*Script{s}; i == len(starts)-1 { // the plainer scripts seldom fail
-			parts[i] = s.parts()
+			parts[i] = s.parts((*Script).reductions, maxParts)
 		}
 		batches.Go(func() { failed[i] = k.FailEach(ctx, parts[i]) })
 	}
@@ -99,11 +99,11 @@ func (s *Script) isAmong(scripts []*Script) bool {
 	return slices.ContainsFunc(scripts, func(other *Script) bool { return other.Key() == key })
 }
 
-// parts returns the script, its reductions, their reductions and so on, the smallest first.
-func (s *Script) parts() []*Script {
+// parts returns the script, its reductions, their reductions and so on, the smallest first. It takes no smaller ones once it has enough.
+func (s *Script) parts(reductions func(*Script) []*Script, enough int) []*Script {
 	parts := []*Script{s}
-	for i := 0; i < len(parts) && len(parts) < maxParts; i++ {
-		for _, r := range parts[i].reductions() {
+	for i := 0; i < len(parts) && len(parts) < enough; i++ {
+		for _, r := range reductions(parts[i]) {
 			if !r.isAmong(parts) {
 				parts = append(parts, r)
 			}

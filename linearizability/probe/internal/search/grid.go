@@ -39,7 +39,7 @@ func newGrid(plan *exhaustive.Plan) *Grid {
 	for _, f := range plan.Faults {
 		g.Faults = append(g.Faults, f.Verb)
 	}
-	for length := 1; length <= exhaustive.ExampleSteps; length++ {
+	for length := 1; length <= exhaustive.ExampleSteps && !plan.Default.Profile.RefusesPurges; length++ {
 		for _, s := range plan.Purgings(length) {
 			for _, removal := range (&script.Script{Steps: []script.Step{s.Purge}}).Purges() {
 				g.Removals[removal] = map[string]Outcomes{}

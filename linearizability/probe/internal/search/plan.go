@@ -36,10 +36,17 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 			e.basis.Obstacle = fmt.Sprintf("the search raced its requests, but held no call: %v", powerfs.ErrUnavailable)
 		}
 	}
-	if profile.RefusesPurges || len(e.scripts.Scopes()) == 0 {
+	e.summary.Version, e.summary.Lacks = profile.Version, s.Lacks
+	switch {
+	case profile.RefusesPurges && e.calls != nil:
+		return play.Usage(errors.New("--exhaustive has no faults at calls for a topic that takes no purge"))
+	case len(e.scripts.Scopes()) > 0:
+	case profile.RefusesPurges && o.Compaction == nil:
+		return errors.New("the server lacks what the scripts of a compacted topic need")
+	default:
 		return play.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
-	e.summary.Version, e.summary.Lacks, e.summary.Grid = profile.Version, s.Lacks, newGrid(plan)
+	e.summary.Grid, e.basis.OnlyCompacted = newGrid(plan), profile.RefusesPurges
 	for _, d := range s.Deviations {
 		if d.Waiver != "" {
 			e.summary.Assumed = append(e.summary.Assumed, d.Waiver.Flag())

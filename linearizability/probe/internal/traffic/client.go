@@ -138,6 +138,9 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		o.Ask.Key = fmt.Sprintf("channel-%d.%d", c.id, c.connections)
 	}
 	o.Ask.Gradual = c.profile.GradualKeep && o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.Keep != nil && *o.Ask.Keep > 0
+	if placed, ok := c.conn.(adapter.Placed); ok && o.F == operation.Poll && c.profile.SegmentAge > 0 {
+		o.Ask.Wire = &operation.Wire{Replica: placed.Replica()}
+	}
 	if err := c.enter(ctx, o); err != nil {
 		return fmt.Errorf("%s: %w", o.F, err)
 	}

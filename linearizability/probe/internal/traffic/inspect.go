@@ -20,6 +20,9 @@ const (
 // nothing. It reads the log to its end if all is set, and otherwise polls at most briefReads times.
 func (c *client) inspect(ctx context.Context, all bool) error {
 	_, err := c.readLog(ctx, all)
+	if err == nil && c.ledger.hasTransactions() {
+		err = c.readCommitted(ctx)
+	}
 	for _, key := range adapter.Keys {
 		if err == nil && c.profile.Has(operation.FeatureBookmarks) {
 			err = c.do(ctx, &operation.Op{F: operation.GetBookmark, Ask: operation.Ask{Key: key}})

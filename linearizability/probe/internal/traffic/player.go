@@ -148,6 +148,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 		p.period.settled = false // the checker ends the period too
 	}
 	p.remember(o, failure)
+	p.ledger.add(o, failure, len(p.down) > 0)
 	p.trackReturns(o)
 	switch {
 	case o.F == operation.Append && failure == nil && !o.Again && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == p.profile.Subjects().Names[0]):
@@ -260,6 +261,9 @@ func (p *Player) Recover(ctx context.Context) error {
 		err := p.period.inspect(ctx, false)
 		if err == nil && p.Lines() == before {
 			_, err = p.period.append(ctx, 1)
+		}
+		if err == nil { // in a batch the other scripts pause meanwhile, so their requests do not slow the node's start
+			err = p.period.awaitReplicas(ctx)
 		}
 		return err
 	})

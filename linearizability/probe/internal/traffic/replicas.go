@@ -26,8 +26,12 @@ type replicaLog []operation.Record
 // clients read only one of them. If they still differ after Options.SettleTimeout, it stops the traffic
 // with a violation. No fault may be active, and no write in flight.
 //
-// Each replica enforces retention on its own schedule, so topics with retention are not compared.
+// Each replica enforces retention on its own schedule, so topics with retention are not compared. For a topic that is
+// only compacted, see compareKeys.
 func (s *settling) compareReplicas(ctx context.Context) error {
+	if s.comparesKeys() {
+		return s.compareKeys(ctx)
+	}
 	reader, ok := s.broker.(adapter.ReplicaReading)
 	if !ok || s.options.Replicas < 2 || !s.profile.Has(adapter.ReplicaReads) || s.profile.Expires() || s.profile.Contract().AllowsRetention() {
 		return nil

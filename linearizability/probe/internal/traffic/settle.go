@@ -160,6 +160,9 @@ func (s *settling) append(ctx context.Context, n int) (messages []message, err e
 	s.settled = false
 	for i := range n {
 		o := s.generator.single(s.profile.Subjects().Names[i%2])
+		if s.scripted && s.profile.RefusesPurges {
+			o.Ask.Subject = adapter.SpareKey // a new value for one of the script's keys would hide what became of it
+		}
 		if err := s.do(ctx, &o); err != nil {
 			return nil, err
 		}

@@ -80,6 +80,8 @@ type Traffic struct {
 	// unacked holds the deliveries of each consumer that a cumulative ack would cover.
 	unacked map[string][]operation.Record
 
+	ledger ledger
+
 	// checksums holds, by name, the hash of each padded payload that a read has returned intact.
 	checksums sync.Map
 

@@ -14,6 +14,7 @@ import (
 type topic struct {
 	partitions  []*partition
 	compactOnly bool
+	cleans      bool   // see cleaner
 	previous    *topic // the topic that was created before this one
 }
 
@@ -28,6 +29,7 @@ type partition struct {
 	stored    map[[2]int64]int64 // offset by producer and sequence
 	open      map[int64]int64    // first offset of each producer's open transaction
 	aborted   []abort
+	cleaner
 }
 
 type abort struct{ producer, first, marker int64 }
@@ -95,7 +97,9 @@ func (p *partition) endTransaction(producer int64, commit bool) {
 	if !commit {
 		key[3], p.aborted = 0, append(p.aborted, abort{producer, p.open[producer], p.end()})
 	}
-	delete(p.open, producer)
+	if !replaying || !is("marker-ignored") {
+		delete(p.open, producer)
+	}
 	p.appendControl(producer, key)
 }
 

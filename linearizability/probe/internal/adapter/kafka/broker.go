@@ -40,18 +40,24 @@ type broker struct {
 	// Create sets these. untuned is set if the server refuses the topic's tuning, and formed once all nodes have joined.
 	apis            *kversion.Versions
 	untuned, formed bool
+	// secondProtocol is set if the cluster has enabled the transactions of KIP-890.
+	secondProtocol bool
 
 	// producers holds the answer to InitProducerId for each DedupID, and transcripts the report of each case.
 	producers, transcripts sync.Map
 	// closedAt holds, by the name of a request, when the server closed its connection, until such a request is answered.
 	closedAt sync.Map
-	// keys holds the key of each record by its name.
-	keys sync.Map
+	// keys holds the key of each record by its name, and tombstones the names of those without a value.
+	keys, tombstones sync.Map
+	// transactors holds the producer of each Ask.Transaction.
+	transactors sync.Map
 
 	mu           sync.Mutex
 	observed     []adapter.Violation
 	everObserved bool
 	caseTopics   []string
+	// terms lists the leaders that clients have met; see client.Replica.
+	terms []term
 	// unknownSince is when the metadata began to lack the topic, or zero if it has the topic.
 	unknownSince time.Time
 }

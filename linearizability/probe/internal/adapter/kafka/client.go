@@ -25,6 +25,7 @@ type client struct {
 	topicID      [16]byte
 	partition    int32
 	leader       kmsg.Requestor
+	leaderID     int32
 	epoch        int32
 	coordinators map[string]kmsg.Requestor
 	// nodes lists the running nodes, as of findLeader.
@@ -63,7 +64,7 @@ func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 	}
 	p := topic.Partitions[i]
 	c.nodes = resp.Brokers
-	c.topicID, c.leader, c.epoch = topic.TopicID, c.node(p.Leader), p.LeaderEpoch
+	c.topicID, c.leader, c.leaderID, c.epoch = topic.TopicID, c.node(p.Leader), p.Leader, p.LeaderEpoch
 	return p.Leader, nil
 }
 
@@ -95,7 +96,10 @@ func (c *client) send(ctx context.Context, o *operation.Op) (operation.Answer, e
 		c.start.seen, c.end.seen = 0, 0
 		return operation.Answer{}, c.broker.recreate(ctx, c.topicID)
 	case operation.Poll:
-		return c.fetch(ctx, ask.At.Offset, int(*ask.Max))
+		log, err := c.fetch(ctx, span{ask.At.Offset, ask.ReadCommitted}, int(*ask.Max))
+		return log.answer(), err
+	case operation.EndTransaction:
+		return operation.Answer{}, c.endTransaction(ctx, ask)
 	case operation.ListOffsets:
 		if ask.Which == op.EarliestOffset { // each reading of the log begins so
 			if err := c.checkSiblings(ctx); err != nil {
@@ -165,6 +169,9 @@ func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operatio
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID, req.TimeoutMillis = replicaID, c.broker.timeoutMillis(ctx)
+	if ask.ReadCommitted {
+		req.IsolationLevel, known = readCommitted, nil
+	}
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: c.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {

@@ -72,6 +72,6 @@ func TestTheServerGetsMostOfTheTimeout(t *testing.T) {
 
 func TestRecordOverheadIsABound(t *testing.T) {
 	value := string(make([]byte, adapter.PayloadBytes.Max))
-	batch := kafkacase.EncodeBatch(kafkacase.NewBatch(0), []kmsg.Record{new(broker).newRecord(value, "")})
+	batch := kafkacase.EncodeBatch(kafkacase.NewBatch(0), []kmsg.Record{new(broker).newRecord(value, &operation.Ask{})})
 	require.Less(t, len(batch), batchOverhead+recordOverhead+len(value), "a later record's offset may take another byte")
 }

@@ -22,7 +22,8 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 		if err != nil {
 			return err
 		}
-		if b.apis = kversion.FromApiVersionsResponse(apis); !b.advertises(kmsg.CreateTopics) {
+		b.apis, b.secondProtocol = kversion.FromApiVersionsResponse(apis), hasSecondProtocol(apis)
+		if !b.advertises(kmsg.CreateTopics) {
 			return adapter.Setup(errors.New("the broker does not advertise CreateTopics"))
 		}
 		if err := c.createFirstTopic(ctx); err != nil {
@@ -80,7 +81,9 @@ func (b *broker) profile() adapter.Profile {
 	}
 	offer(operation.FeatureBookmarks, b.commitsOffsets())
 	offer(operation.FeatureDeleteBookmark, b.commitsOffsets() && b.advertises(kmsg.OffsetDelete))
-	offer(adapter.ReplicaReads, b.Local && b.Settings["cleanup"] == "") // each replica compacts on its own schedule
+	offer(adapter.ReplicaReads, b.Local && b.Settings["cleanup"] != "compact+delete")
+	offer(operation.FeatureTombstones, b.Settings["cleanup"] != "" && b.tagsRecords())
+	offer(operation.FeatureTransactions, b.advertises(kmsg.FindCoordinator, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.EndTxn))
 	offer(adapter.Snapshot, b.Offers(adapter.Snapshot))
 	// A producer expires by the timestamps of its batches.
 	offer(operation.FeatureDedupID, b.advertises(kmsg.InitProducerID) && b.Settings["timestamps"] == "")

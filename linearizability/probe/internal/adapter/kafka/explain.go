@@ -37,6 +37,9 @@ func (b *broker) Setup([]string) (lines []string) {
 		}
 		lines = append(lines, text+". After them, read those partitions.")
 	}
+	if b.secondProtocol && b.hasTransactors() {
+		lines = append(lines, "The cluster has `transaction.version=2`, and the producers use that protocol, as the Java client does.")
+	}
 	if codec := b.Settings["compression"]; codec != "" {
 		lines = append(lines, "Compress each batch with "+codec+".")
 	}
@@ -49,9 +52,19 @@ func (b *broker) Setup([]string) (lines []string) {
 // Explain describes request o in Kafka's terms, for a bug report. It converts the probe's consumer
 // offset (the last message read) to Kafka's committed offset (the next one to read).
 func (b *broker) Explain(o *operation.Op) string {
+	if o.Ask.ReadCommitted {
+		return "With read_committed, " + explain(o)
+	}
+	return explain(o)
+}
+
+func explain(o *operation.Op) string {
 	switch ask := &o.Ask; o.F {
 	case operation.Append:
 		batch := fmt.Sprintf("the values `%s`", ask.Payloads)
+		if ask.Tombstone {
+			batch = fmt.Sprintf("a null value, the header `%s=%s`", headerName, ask.Payloads[0])
+		}
 		if ask.Subject != "" {
 			batch += fmt.Sprintf(", the key `%s`", ask.Subject)
 		}
@@ -61,7 +74,12 @@ func (b *broker) Explain(o *operation.Op) string {
 		if ask.DedupID != "" {
 			batch += fmt.Sprintf(", the sequence 0 of the idempotent producer `%s` (one InitProducerId for each name)", ask.DedupID)
 		}
+		if ask.Transaction != "" {
+			return fmt.Sprintf("In a transaction of the producer `%s`, produce one batch with %s, and take the base offset", ask.Transaction, batch)
+		}
 		return "Produce one batch with " + batch + " and acks=all, and take the base offset"
+	case operation.EndTransaction:
+		return fmt.Sprintf("%s the transaction of `%s`, and wait for its marker", map[bool]string{true: "Commit", false: "Abort"}[*ask.Committed], ask.Transaction)
 	case operation.CreateTopic:
 		return "CreateTopics for the topic, where TOPIC_ALREADY_EXISTS counts as success"
 	case operation.RecreateTopic:

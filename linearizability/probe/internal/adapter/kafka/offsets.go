@@ -33,8 +33,17 @@ func (c *client) coordinator(ctx context.Context, group string) (kmsg.Requestor,
 	if b := c.coordinators[group]; b != nil {
 		return b, nil
 	}
+	const ofGroup = 0
+	found, err := c.findCoordinator(ctx, ofGroup, group)
+	if err == nil {
+		c.coordinators[group] = found
+	}
+	return found, err
+}
+
+func (c *client) findCoordinator(ctx context.Context, kind int8, key string) (kmsg.Requestor, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group}
+	req.CoordinatorType, req.CoordinatorKey, req.CoordinatorKeys = kind, key, []string{key}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
 		return nil, err
@@ -45,8 +54,7 @@ func (c *client) coordinator(ctx context.Context, group string) (kmsg.Requestor,
 	if err := errorOf(resp.ErrorCode); err != nil {
 		return nil, err
 	}
-	c.coordinators[group] = c.node(resp.NodeID)
-	return c.coordinators[group], nil
+	return c.node(resp.NodeID), nil
 }
 
 func (c *client) commit(ctx context.Context, to kmsg.Requestor, group string, next int64) (operation.Answer, error) {

@@ -24,7 +24,7 @@ func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Ans
 	}
 	batch, records := kafkacase.NewBatch(timestamp), make([]kmsg.Record, len(ask.Payloads))
 	for i, payload := range ask.Payloads {
-		records[i] = c.broker.newRecord(string(payload), ask.Subject)
+		records[i] = c.broker.newRecord(string(payload), ask)
 	}
 	batch.Attributes = int16(max(slices.Index(kafkacase.Codecs, c.broker.Settings["compression"]), 0))
 	if ask.DedupID != "" {
@@ -34,18 +34,9 @@ func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Ans
 		}
 		batch.ProducerID, batch.ProducerEpoch, batch.FirstSequence = by.ProducerID, by.ProducerEpoch, 0
 	}
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, c.broker.timeoutMillis(ctx)
-	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: c.topic, TopicID: c.topicID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: c.partition, Records: kafkacase.EncodeBatch(batch, records)}},
-	}}
-	resp, err := req.RequestWith(ctx, c.leader)
+	resp, err := c.sendBatch(ctx, ask.Transaction, batch, records)
 	if err != nil {
 		return operation.Answer{}, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return operation.Answer{}, errMalformed
 	}
 	p := resp.Topics[0].Partitions[0]
 	if p.LogAppendTime > 0 {
@@ -61,6 +52,32 @@ func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Ans
 		}
 	}
 	return outcome(operation.Answer{Position: operation.At(p.BaseOffset), Timestamp: new(op.Timestamp(timestamp))}, p.ErrorCode)
+}
+
+// sendBatch sends a batch once, unless it is part of a transaction.
+func (c *client) sendBatch(ctx context.Context, transaction string, batch kmsg.RecordBatch, records []kmsg.Record) (*kmsg.ProduceResponse, error) {
+	if transaction != "" {
+		return c.produceInTransaction(ctx, transaction, batch, records)
+	}
+	resp, err := c.produceRequest(ctx, batch, records).RequestWith(ctx, c.leader)
+	if err == nil && !hasOnePartition(resp) {
+		err = errMalformed
+	}
+	return resp, err
+}
+
+func (c *client) produceRequest(ctx context.Context, batch kmsg.RecordBatch, records []kmsg.Record) *kmsg.ProduceRequest {
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.TimeoutMillis = -1, c.broker.timeoutMillis(ctx)
+	req.Topics = []kmsg.ProduceRequestTopic{{
+		Topic: c.topic, TopicID: c.topicID,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: c.partition, Records: kafkacase.EncodeBatch(batch, records)}},
+	}}
+	return req
+}
+
+func hasOnePartition(resp *kmsg.ProduceResponse) bool {
+	return len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1
 }
 
 // producer returns the producer that stands for a DedupID. A node refuses InitProducerId until it has

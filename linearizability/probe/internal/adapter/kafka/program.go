@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"text/template"
+	"time"
 
 	"al.essio.dev/pkg/shellescape"
 
@@ -18,6 +19,9 @@ import (
 //go:embed program.tmpl
 var programText string
 
+//go:embed compaction.tmpl
+var compactionText string
+
 // Program implements adapter.Programming with a Java program on kafka-clients.
 func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	looksUp := r.HasRequest(func(o *operation.Op) bool { return o.Ask.Which == op.OffsetForTimestamp })
@@ -26,7 +30,7 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 		return "", nil
 	}
 	call := func(request adapter.Request) string { return programCall(request, looksUp) }
-	t, err := template.New("Repro.java").Funcs(template.FuncMap{"send": call}).Parse(programText)
+	t, err := template.New("Repro.java").Funcs(template.FuncMap{"send": call}).Parse(programText + compactionText)
 	if err != nil {
 		return "", err
 	}
@@ -36,7 +40,19 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 		Config                                 map[string]string
 		Nodes                                  int
 		Tags, Starts                           bool
-	}{r, b.Topic, strings.Join(b.Addrs, ","), clusterID, b.Settings["compression"], b.topicConfig(), b.Replicas, b.tagsRecords(), b.Local && !r.Has(adapter.Manual, adapter.Suspend)}
+		// Keyed is set if a step has a tombstone or a transaction, and Committed if it reads with that isolation level.
+		Keyed, Committed bool
+		// InSync is set if every replica must have all messages while no node is down.
+		InSync     bool
+		SpareKey   string
+		SegmentAge time.Duration
+	}{
+		Reproducer: r, Topic: b.Topic, Servers: strings.Join(b.Addrs, ","), ClusterID: clusterID, Compression: b.Settings["compression"],
+		Config: b.topicConfig(), Nodes: b.Replicas, Tags: b.tagsRecords(), Starts: b.Local && !r.Has(adapter.Manual, adapter.Suspend),
+		InSync: r.Has(adapter.CompareKeys, adapter.MakeLeader), SpareKey: adapter.SpareKey, SegmentAge: segmentAge,
+	}
+	data.Keyed = r.HasRequest(func(o *operation.Op) bool { return o.Ask.Tombstone || o.Ask.Transaction != "" })
+	data.Committed = r.Has(adapter.CompareKeys) || r.HasRequest(func(o *operation.Op) bool { return o.Ask.ReadCommitted })
 	var source strings.Builder
 	if err := t.Execute(&source, data); err != nil {
 		return "", err
@@ -79,16 +95,27 @@ func programCall(r adapter.Request, looksUp bool) string {
 		} else if looksUp && r.Answer.Timestamp != nil {
 			timestamp = fmt.Sprintf("%dL", *r.Answer.Timestamp)
 		}
-		arguments := []string{key, timestamp}
+		method, arguments := "produce", []string{key, timestamp}
+		if ask.Tombstone || ask.Transaction != "" {
+			method, arguments = "write", []string{"null", key, fmt.Sprint(ask.Tombstone)}
+		}
+		if ask.Transaction != "" {
+			arguments[0] = fmt.Sprintf("%q", ask.Transaction)
+		}
 		for _, p := range ask.Payloads {
 			arguments = append(arguments, fmt.Sprintf("%q", p))
 		}
-		return "produce(" + strings.Join(arguments, ", ") + ")"
+		return method + "(" + strings.Join(arguments, ", ") + ")"
+	case operation.EndTransaction:
+		return fmt.Sprintf("endTransaction(%q, %t)", ask.Transaction, *ask.Committed)
 	case operation.CreateTopic:
 		return "createAgain()"
 	case operation.RecreateTopic:
 		return "recreate()"
 	case operation.Poll:
+		if ask.ReadCommitted {
+			return fmt.Sprintf("fetchCommitted(%dL, %dL)", ask.At.Offset, *ask.Max)
+		}
 		return fmt.Sprintf("fetch(%dL, %dL)", ask.At.Offset, *ask.Max)
 	case operation.DeleteRecords:
 		return fmt.Sprintf("deleteRecords(%dL)", ask.At.Offset)
@@ -98,6 +125,9 @@ func programCall(r adapter.Request, looksUp bool) string {
 		return fmt.Sprintf("committedLessOne(%q)", ask.Key)
 	case operation.DeleteBookmark:
 		return fmt.Sprintf("deleteOffset(%q)", ask.Key)
+	}
+	if r.Ask.ReadCommitted && r.Ask.Which == op.LatestOffset {
+		return "lastStableOffset()"
 	}
 	if r.Ask.Which == op.OffsetForTimestamp {
 		return fmt.Sprintf("offset(OffsetSpec.forTimestamp(%dL))", *r.Ask.Timestamp)

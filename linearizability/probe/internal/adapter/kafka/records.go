@@ -11,10 +11,12 @@ import (
 	"purgelab/internal/excerpt"
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/model/operation"
 )
 
 // A history records only a record's value, so the adapter itself checks its key and header. Both hold the
 // record's tag, which is the end of its name. The key of a compacted topic is the append's subject instead.
+// A tombstone has no value, so its header holds its whole payload.
 const headerName, tagBytes = "h", 4
 
 // nameOf returns a value without its padding.
@@ -29,10 +31,15 @@ func tagOf(name string) string { return name[max(len(name)-tagBytes, 0):] }
 func (b *broker) tagsRecords() bool { return !b.waives(kafkacase.KeysAndHeaders) }
 
 // newRecord returns the record for one payload of an append, and remembers its key.
-func (b *broker) newRecord(payload, subject string) kmsg.Record {
-	r, key := kmsg.Record{Value: []byte(payload)}, subject
+func (b *broker) newRecord(payload string, ask *operation.Ask) kmsg.Record {
+	if ask.Tombstone {
+		b.keys.Store(nameOf([]byte(payload)), ask.Subject)
+		b.tombstones.Store(nameOf([]byte(payload)), true)
+		return kmsg.Record{Key: []byte(ask.Subject), Headers: []kmsg.Header{{Key: headerName, Value: []byte(payload)}}}
+	}
+	r, key := kmsg.Record{Value: []byte(payload)}, ask.Subject
 	if name := nameOf(r.Value); b.tagsRecords() {
-		key, r.Headers = cmp.Or(subject, tagOf(name)), []kmsg.Header{{Key: headerName, Value: []byte(tagOf(name))}}
+		key, r.Headers = cmp.Or(ask.Subject, tagOf(name)), []kmsg.Header{{Key: headerName, Value: []byte(tagOf(name))}}
 		b.keys.Store(name, key)
 	}
 	if key != "" {
@@ -41,9 +48,17 @@ func (b *broker) newRecord(payload, subject string) kmsg.Record {
 	return r
 }
 
+// payloadOf returns the payload that a history records.
+func payloadOf(r *kgo.Record) []byte {
+	if r.Value == nil && len(r.Headers) > 0 {
+		return r.Headers[0].Value
+	}
+	return r.Value
+}
+
 // checkRecord compares a fetched record with the produced one. The checker reports one that was never produced.
 func (b *broker) checkRecord(r *kgo.Record) {
-	name := nameOf(r.Value)
+	name := nameOf(payloadOf(r))
 	key, produced := b.keys.Load(name)
 	if !produced {
 		return
@@ -56,6 +71,11 @@ func (b *broker) checkRecord(r *kgo.Record) {
 	}
 	if key != string(r.Key) {
 		changed("key", key.(string))
+	}
+	if _, deletes := b.tombstones.Load(name); deletes != (r.Value == nil) {
+		changed("value", name)
+	} else if deletes {
+		return
 	}
 	if len(r.Headers) != 1 || r.Headers[0].Key != headerName || string(r.Headers[0].Value) != tagOf(name) {
 		changed("headers", headerName+":"+tagOf(name))

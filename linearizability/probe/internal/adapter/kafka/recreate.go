@@ -51,6 +51,6 @@ func (b *broker) servesSuccessor(ctx context.Context, node int, old [16]byte) er
 	if c.topicID == old && old != [16]byte{} {
 		return errOldMetadata
 	}
-	_, _, err = c.fetchSome(ctx, 0)
+	_, err = c.fetchSome(ctx, span{})
 	return err
 }

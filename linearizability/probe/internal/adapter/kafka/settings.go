@@ -3,15 +3,19 @@ package kafka
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/operation"
 )
+
+const deleteRetention = "delete-retention-ms"
 
 var settings = []adapter.Setting{
 	adapter.Sync,
@@ -40,6 +44,10 @@ var settings = []adapter.Setting{
 	},
 	{Name: "compression", Help: "the codec of the producers' batches", Values: kafkacase.Codecs, Rare: true, Optional: true},
 	{
+		Name: deleteRetention, Help: "time for which compaction keeps a tombstone or a marker (default: a day; 1 in a search)",
+		Values: []string{"0"}, Min: 1, Max: 1 << 30, Optional: true,
+	},
+	{
 		// It only changes how soon a kill must follow a deletion, so it is no condition of a failure.
 		Name: "checkpoint-ms", Help: "interval at which the log start is saved (default 500; Kafka's own is 60000)",
 		Values: []string{"0"}, Min: 1, Max: 60_000, Server: true, Enables: true,
@@ -50,7 +58,7 @@ var settings = []adapter.Setting{
 var needs = map[string]string{
 	"segment-bytes": "segment-bytes", "retention-bytes": "retention-bytes", "retention": "incremental-alter-configs",
 	"cleanup=compact": "cleanup-compact", "cleanup=compact+delete": "cleanup-compact-delete", "timestamps": "unlimited-retention",
-	"topic": "delete-topics", "partitions": "several-partitions",
+	deleteRetention: "delete-retention", "topic": "delete-topics", "partitions": "several-partitions",
 	"compression=gzip": "gzip", "compression=snappy": "snappy", "compression=lz4": "lz4", "compression=zstd": "zstd",
 }
 
@@ -73,7 +81,8 @@ var search = adapter.Search{
 		{"retention-bytes": "300"},
 		{"retention-bytes": "300", "retention": "lowered"},
 	},
-	Lifecycle: adapter.Settings{"topic": "recreated"},
+	Lifecycle:  adapter.Settings{"topic": "recreated"},
+	Compaction: adapter.Settings{"cleanup": "compact", deleteRetention: "1"},
 }
 
 // promptCleanup holds Kafka settings that make it delete and compact segments within a short probe.
@@ -87,8 +96,8 @@ func needsCleanup(s adapter.Settings) bool {
 }
 
 const (
-	// segmentMillis rolls the segments, because retention by size and compaction spare the active one.
-	segmentMillis = "50"
+	// segmentAge rolls the segments, because retention by size and compaction spare the active one.
+	segmentAge = 50 * time.Millisecond
 	// batchOverhead is the header of a record batch. recordOverhead bounds the fields of a record
 	// besides its value, with its key and header.
 	batchOverhead, recordOverhead = 61, 15 + 2*tagBytes
@@ -104,6 +113,8 @@ func check(c *adapter.Config) error {
 		return errors.New("retention=lowered needs retention-bytes")
 	case s["cleanup"] == "compact" && (s["retention-ms"] != "" || s["retention-bytes"] != ""):
 		return errors.New("retention needs cleanup=delete or cleanup=compact+delete")
+	case s[deleteRetention] != "" && s["cleanup"] == "":
+		return errors.New("delete-retention-ms needs cleanup=compact or cleanup=compact+delete")
 	case s["partitions"] != "" && (cmp.Or(s["retention-ms"], s["retention-bytes"], s["cleanup"]) != "" || c.RecreatesTopic()):
 		return errors.New("partitions takes no retention, compaction or topic=recreated, because the other partitions must keep their records")
 	case s["compression"] != "" && s["retention-bytes"] != "":
@@ -126,6 +137,7 @@ func (b *broker) describeSettings(p *adapter.Profile) {
 	if s["cleanup"] != "" {
 		p.Limits.PerSubject, p.RefusesPurges = 1, s["cleanup"] == "compact"
 		p.Features = append(p.Features, adapter.MessageKeys)
+		p.SegmentAge, p.TombstoneAge = segmentAge, s.Millis(deleteRetention)
 	}
 	if s["timestamps"] != "" {
 		p.MaxAppend = 1 // a history records the timestamp only of a single-message append
@@ -153,7 +165,7 @@ var tuning = []string{"min.insync.replicas", "segment.ms", "min.cleanable.dirty.
 
 // topicConfig returns the configuration of the topic.
 func (b *broker) topicConfig() map[string]string {
-	config := map[string]string{}
+	config, segmentMillis := map[string]string{}, fmt.Sprint(segmentAge.Milliseconds())
 	if b.Replicas > 1 {
 		config["min.insync.replicas"] = strconv.Itoa(b.Replicas/2 + 1)
 	}
@@ -171,6 +183,9 @@ func (b *broker) topicConfig() map[string]string {
 	if policy := b.Settings["cleanup"]; policy != "" {
 		config["cleanup.policy"], config["segment.ms"] = strings.ReplaceAll(policy, "+", ","), segmentMillis
 		config["min.cleanable.dirty.ratio"] = "0"
+	}
+	if limit := b.Settings[deleteRetention]; limit != "" {
+		config["delete.retention.ms"] = limit
 	}
 	if b.Settings["timestamps"] != "" {
 		config["retention.ms"] = "-1" // the probe's timestamps lie in 1970 and would expire

@@ -81,10 +81,11 @@ func (c *client) checkUnchanged(ctx context.Context) error {
 			Reason:  fmt.Sprintf("partition %d has not kept its %s: reading them gave %s", c.partition, what, read.DescribeAnswer()),
 		})
 	}
-	log, err := c.fetch(ctx, 0, siblingRecords)
+	fetched, err := c.fetch(ctx, span{}, siblingRecords)
 	if err != nil {
 		return err
 	}
+	log := fetched.answer()
 	short := log.Code == op.OK && len(log.Records) == 0 && c.broker.changesLeaders()
 	if !short && !slices.EqualFunc(log.Records, c.siblingPayloads(), func(r operation.Record, p op.Payload) bool { return r.Payload == p }) {
 		changed("records", &operation.Op{F: operation.Poll, Outcome: operation.Answered, Answer: log})

@@ -43,6 +43,8 @@ type Basis struct {
 	Evidence *check.Evidence
 	// Retention is set if the contract lets messages vanish at any time, so that no reply can show a purge's effect.
 	Retention bool
+	// OnlyCompacted is set if the topics take no purge. A reply must then show that the cleaner has run.
+	OnlyCompacted bool
 }
 
 // shownMissing bounds the required scripts that a reason names.
@@ -67,7 +69,9 @@ func (t Tally) Verdict(b Basis) (_ verdict.Verdict, reason string) {
 		reason = "no script passed"
 	case b.Evidence.Messages == 0:
 		reason = "no message was read back"
-	case b.Evidence.PurgesSeen == 0 && !b.Retention:
+	case b.OnlyCompacted && b.Evidence.Expiries == 0:
+		reason = "no reply shows that the cleaner removed a message"
+	case b.Evidence.PurgesSeen == 0 && !b.Retention && !b.OnlyCompacted:
 		reason = "no reply shows that a purge took effect"
 	default:
 		return verdict.Pass, ""

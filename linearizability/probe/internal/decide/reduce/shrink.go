@@ -55,15 +55,30 @@ type shrinking struct {
 
 // Shrink shrinks a suspect until --shrink-timeout has passed or limited ends, and then confirms the result on new
 // brokers. It returns nil after an internal error.
-func (r *Reducer) Shrink(ctx, limited context.Context, s *Suspect) (shrunk *Shrunk) {
+func (r *Reducer) Shrink(ctx, limited context.Context, s *Suspect) *Shrunk {
+	return r.ShrinkEach(ctx, limited, []*Suspect{s})[0]
+}
+
+// ShrinkEach is Shrink for one suspect, or for several that all satisfy SharesReplays.
+func (r *Reducer) ShrinkEach(ctx, limited context.Context, suspects []*Suspect) []*Shrunk {
 	limited, cancel := context.WithTimeout(limited, r.ShrinkTimeout)
 	defer cancel()
-	k := &shrinking{Reducer: r, suspect: s, class: s.Classes[0]}
+	shrunk, each := make([]*Shrunk, len(suspects)), make([]*shrinking, len(suspects))
+	for i, s := range suspects {
+		each[i] = &shrinking{Reducer: r, suspect: s, class: s.Classes[0]}
+	}
 	_ = r.Guard(func() error { // Guard warns
-		if r.Workloads && s.Others == nil {
-			shrunk = k.shrinkWorkload(ctx, limited)
-		} else {
-			shrunk = k.trim(ctx, limited)
+		if r.SharesReplays(suspects[0]) {
+			shrunk = r.trimTogether(ctx, limited, each)
+		}
+		for i, k := range each {
+			switch {
+			case shrunk[i] != nil:
+			case r.Workloads && k.suspect.Others == nil:
+				shrunk[i] = k.shrinkWorkload(ctx, limited)
+			default:
+				shrunk[i] = k.trim(ctx, limited)
+			}
 		}
 		return nil
 	})
@@ -79,9 +94,11 @@ func (k *shrinking) replay(ctx context.Context, s *script.Script, c play.Conditi
 	return nil
 }
 
+func (r *Reducer) hasFixedNodes() bool { return !r.Local() || r.NodeCommand != "" }
+
 // shrinker returns a shrinker for which a script fails if it shows the violation. With fresh, each replay gets a new broker.
 func (k *shrinking) shrinker(fresh bool) *script.Shrinker {
-	s := &script.Shrinker{Jobs: k.Capacity().Replays, FixedNodes: !k.Local() || k.NodeCommand != ""}
+	s := &script.Shrinker{Jobs: k.Capacity().Replays, FixedNodes: k.hasFixedNodes()}
 	s.Fails = func(ctx context.Context, s *script.Script) bool {
 		return k.replay(ctx, s, play.Conditions{Quick: true, Fresh: fresh}) != nil
 	}

@@ -121,6 +121,9 @@ func (p probe) describe(v check.Violation, r *result.Reproduction) *failure {
 	}
 	if p.Script != nil && p.History != nil {
 		f.steps = p.reportSteps(cited)
+		if v, ok := errors.AsType[*adapter.Violation](p.Incomplete); ok && v.OfKeys && len(cited) == 0 {
+			f.steps.Steps = append(f.steps.Steps, comparison(len(f.steps.Steps)+1))
+		}
 	}
 	f.steps.Attempts = max(titled.Attempts, 1)
 	f.steps.Exits = v.Class == broker.NodeFailed && (p.exit() != nil || errors.Is(p.Incomplete, cluster.ErrExited))

@@ -40,12 +40,12 @@ func (f *failure) markdown() []byte {
 }
 
 // program returns "" unless the broker's adapter can write a program that tells this failure from a correct run.
-// A program sees only replies and the exit of a node. It compares no timestamps, because they differ in each run.
+// A program sees only replies, the exit of a node, and the keys of replicas. It compares no timestamps, because they differ in each run.
 func (f *failure) program() string {
 	programming, ok := f.Topic.Broker.(adapter.Programming)
 	v := f.violations[0]
 	inReply := len(v.Shown) > 0 && v.Class != broker.WrongBoundaryTime && f.steps.HasRequest(func(o *operation.Op) bool { return o == f.decisive })
-	if !ok || len(f.steps.Steps) == 0 || f.Script.Others != nil || !inReply && !f.steps.Exits {
+	if !ok || len(f.steps.Steps) == 0 || f.Script.Others != nil || !inReply && !f.steps.Exits && !f.steps.Has(adapter.CompareKeys) {
 		return ""
 	}
 	text, err := programming.Program(f.steps)

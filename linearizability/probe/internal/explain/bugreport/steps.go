@@ -111,6 +111,8 @@ func (l *stepList) addStep(i int) {
 		if played.Skipped == "" || len(step.Requests) > 0 {
 			l.add(step)
 		}
+	case s.Verb == script.Clean:
+		l.addPasses(i)
 	default:
 		l.addControl(s)
 		l.addOwnRequests(played.Lines)

@@ -70,7 +70,10 @@ func (f *failure) stepTable(steps []adapter.ReportStep) report.Section {
 			table.Rows = append(table.Rows, report.Row{Cells: row.Cells[:len(table.Columns)], Wrong: expected != ""})
 			when = ""
 		}
-		if len(s.Requests) == 0 {
+		if s.Action == adapter.CompareKeys {
+			_, held, _ := strings.Cut(f.violations[0].Reason, ": ")
+			add(s.Text, code(held), "the same on every node", "")
+		} else if len(s.Requests) == 0 {
 			add(s.Text, "", "", "")
 		}
 		for _, row := range rowsOf(s.Requests, f.decisive, counterparts) {

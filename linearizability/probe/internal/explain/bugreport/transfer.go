@@ -37,7 +37,7 @@ func (l *stepList) election() adapter.ReportStep {
 	if _, ok := l.Topic.Broker.(adapter.ConsumerLeading); ok && len(l.Consumers) > 0 {
 		step.Text = "Make that node the leader of the topic and of its consumers."
 	}
-	if l.snapshots().ByRestart {
+	if l.snapshots().ByRestart || l.Script.Compacts() {
 		step.Action = adapter.MakeLeader
 	}
 	return step

@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/compaction"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/operation"
 )
@@ -48,6 +49,8 @@ type Options struct {
 	Shapes, LifecycleShapes []Topic
 	// These are as in adapter.Search.
 	RaceShapes, WildcardShapes []Topic
+	// Compaction is the topic of that theme, or nil.
+	Compaction *Topic
 }
 
 // Shard is one of Count disjoint parts of about equal size. They are numbered from 1.
@@ -62,8 +65,9 @@ type Case struct {
 	// Length is the number of steps that package shortscript has chosen.
 	Length int
 
-	queue       *queue       // nil unless Next has returned the case
-	requirement *requirement // nil unless the case is required
+	queue       *queue          // nil unless a lane has returned the case
+	requirement *requirement    // nil unless the case is required
+	compaction  *compactionLane // nil unless the case is of that theme
 }
 
 // Scripts returns the scripts of some cases.
@@ -89,6 +93,11 @@ type Plan struct {
 	quickest time.Duration
 	// protocol holds the scripts of the protocol cases, of which Next has yet to hand out those from the index issued on.
 	protocol []*Case
+	// compaction holds the lanes of that theme, and selection the scripts with which each begins.
+	compaction []*compactionLane
+	selection  []compaction.Script
+	// batches counts those handed out, and compactionBatches those of that theme without required scripts.
+	batches, compactionBatches int
 }
 
 // The paces of the lanes. Storage has the cheapest scripts, and a shape changes mostly the code that stores
@@ -117,7 +126,7 @@ const shapeBacklog = 100
 // batchRanks bounds the range of ranks in a batch, if batches are cheap.
 const batchRanks = 0.6
 
-// New returns the plan for a broker. It has no scripts if the broker has no purge. If the faults are at
+// New returns the plan for a broker. If the broker has no purge, it has only the theme Compaction. If the faults are at
 // file system calls, only Purgings lists its scripts.
 func New(o Options) *Plan {
 	o.Steps, o.Shard = cmp.Or(o.Steps, MaxSteps), cmp.Or(o.Shard, Shard{1, 1})
@@ -129,6 +138,10 @@ func New(o Options) *Plan {
 		}
 	}
 	if len(o.Faults) > 0 && o.Faults[0].AtCall {
+		return p
+	}
+	p.addCompaction()
+	if o.Default.Profile.RefusesPurges {
 		return p
 	}
 	p.addProtocol()
@@ -262,10 +275,18 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 // Next returns the next batch, or nil if the plan has handed out all scripts. The scripts of a batch
 // have the same faults in the same order, and the same Topic.Server.
 func (p *Plan) Next() (batch []*Case) {
-	if p.issued < len(p.protocol) {
+	p.batches++
+	switch {
+	case p.issued < len(p.protocol):
 		batch = slices.Clone(p.protocol[p.issued:min(p.issued+p.nextSize(), len(p.protocol))])
-	} else {
+	case !p.hasRequiredLanes() && (p.requiredCompaction() != nil || p.batches%compactionTurn == 0):
+		batch = p.nextOfCompaction()
+	}
+	if batch == nil {
 		batch = p.nextOfLanes()
+	}
+	if batch == nil {
+		batch = p.nextOfCompaction()
 	}
 	for _, c := range batch {
 		p.issued++
@@ -338,6 +359,8 @@ func (p *Plan) Decided(c *Case) {
 		c.requirement.decided = true
 	}
 	switch q := c.queue; {
+	case c.compaction != nil:
+		c.compaction.decided[c.Length]++
 	case q == nil: // the script is not from a lane
 	case q.kind == extra:
 		q.lane.extras++

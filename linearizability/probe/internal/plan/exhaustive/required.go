@@ -19,6 +19,8 @@ const requiredShare = 3
 type requirement struct {
 	description string
 	decided     bool
+	// ofCompaction is set for a script of that theme.
+	ofCompaction bool
 }
 
 // Missing describes the required scripts of the plan's shard that are not decided, as in "faults: purge keep with kill".
@@ -33,7 +35,11 @@ func (p *Plan) Missing() (descriptions []string) {
 
 // RequiredLeft reports whether Next has yet to hand out a required script.
 func (p *Plan) RequiredLeft() bool {
-	return p.issued < len(p.protocol) || slices.ContainsFunc(p.lanes, func(l *lane) bool {
+	return p.issued < len(p.protocol) || p.requiredCompaction() != nil || p.hasRequiredLanes()
+}
+
+func (p *Plan) hasRequiredLanes() bool {
+	return slices.ContainsFunc(p.lanes, func(l *lane) bool {
 		return slices.ContainsFunc(l.queues, func(q *queue) bool { return q.required() && q.open() })
 	})
 }

@@ -40,6 +40,9 @@ func (p *Plan) Scopes() (scopes []Scope) {
 			scopes = append(scopes, p.scope(lanes))
 		}
 	}
+	if len(p.compaction) > 0 {
+		scopes = append(scopes, p.compactionScope())
+	}
 	return scopes
 }
 

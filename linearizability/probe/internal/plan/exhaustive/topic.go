@@ -88,6 +88,7 @@ func (p *Plan) space(theme shortscript.Theme, t *Topic) *shortscript.Space {
 		Contract: profile.Contract(), Features: profile.Features,
 		Batches: profile.MaxAppend != 1, Channels: profile.Has(adapter.Channels), KeepsNewest: profile.KeepsNewest,
 	}
+	b.Features = slices.DeleteFunc(slices.Clone(b.Features), func(f operation.Feature) bool { return slices.Contains(adapter.CompactionFeatures, f) })
 	if profile.Has(operation.FeatureSubjects) || profile.Has(adapter.MessageKeys) {
 		b.Subjects = profile.Subjects().Names[:2]
 	}

@@ -21,12 +21,11 @@ const transferTopics = 2
 
 // addTransfer adds the scripts in which a follower catches up by snapshot. Later ones kill it meanwhile.
 func (p *Plan) addTransfer() {
-	stopping := slices.DeleteFunc(slices.Clone(p.Faults), func(f *fault.Fault) bool { return !f.KeepsDown() || !slices.Contains(f.Roles, fault.Follower) })
-	if p.Nodes == 1 || len(stopping) == 0 || !p.Default.uses(adapter.Snapshot) {
+	stopping := p.stoppingFaults()
+	if len(stopping) == 0 || !p.Default.uses(adapter.Snapshot) {
 		return
 	}
-	// A node that stops cleanly hands its leadership over, which saves an election timeout.
-	first := p.transferPattern(stopping[max(slices.Index(stopping, fault.Restart), 0)])
+	first := p.transferPattern(stopping[0])
 	p.addTransferLanes(first, transferPace)
 	for _, t := range p.Shapes {
 		if !t.Faultless && !t.onlyForConsumers() && t.uses(adapter.Snapshot) && t.Server == p.Default.Server {
@@ -40,6 +39,21 @@ func (p *Plan) addTransfer() {
 			p.addTransferLanes(killed, killedTransferPace)
 		}
 	}
+}
+
+// stoppingFaults returns the faults that keep one node of a cluster down. Restart comes first: a node that stops
+// cleanly hands its leadership over, which saves an election timeout.
+func (p *Plan) stoppingFaults() (stopping []*fault.Fault) {
+	for _, f := range p.Faults {
+		switch {
+		case p.Nodes == 1 || !f.KeepsDown() || !slices.Contains(f.Roles, fault.Follower):
+		case f == fault.Restart:
+			stopping = slices.Insert(stopping, 0, f)
+		default:
+			stopping = append(stopping, f)
+		}
+	}
+	return stopping
 }
 
 func (p *Plan) addTransferLanes(outage *pattern, speed pace) {

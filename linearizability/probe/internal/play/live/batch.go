@@ -33,6 +33,8 @@ type Batch struct {
 	Sharing
 	// Order, if not empty, makes the scripts wait until all topics exist, and says when each then begins.
 	Order script.Order
+	// Fresh is as in play.Conditions.
+	Fresh bool
 	// Isolated is set by Play if the scripts had faults at calls, each of which affected only its own topic.
 	Isolated bool
 

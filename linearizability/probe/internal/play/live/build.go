@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
@@ -98,7 +99,9 @@ func (b *build) playBatch(ctx context.Context, shared *Batch) {
 	var nodes *Deployment
 	if err == nil {
 		defer removeTemporary(b.Output, host.Out)
-		if err = result.Claim(host.Out, false); err == nil && host.Local() {
+		if err = result.Claim(host.Out, false); err == nil && host.Local() && shared.Fresh {
+			nodes, err = b.Start(ctx, host)
+		} else if err == nil && host.Local() {
 			nodes, err = b.Acquire(ctx, host)
 		}
 	}
@@ -132,5 +135,6 @@ func (b *build) playBatch(ctx context.Context, shared *Batch) {
 func reusable(p *Probe) bool {
 	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete)
 	erased := fault.First(p.Faults, func(f *fault.Fault) bool { return f.ErasesNode }) != nil
-	return (p.Incomplete == nil || skipped) && !erased && (!p.Needs(fault.Disk) || p.Result.Verdict == verdict.Pass)
+	violation, violated := errors.AsType[*adapter.Violation](p.Incomplete)
+	return (p.Incomplete == nil || skipped || violated && violation.OfKeys) && !erased && (!p.Needs(fault.Disk) || p.Result.Verdict == verdict.Pass)
 }

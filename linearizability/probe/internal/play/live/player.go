@@ -160,7 +160,7 @@ func (pl *Player) pack(ctx context.Context, c play.Conditions, scripts []*script
 		}
 		key := fmt.Sprint(p.DeploymentKey(), s.FaultSteps())
 		if byKey[key] == nil || byKey[key].weight >= pl.topics {
-			b := &Batch{Sharing: pl.sharing}
+			b := &Batch{Sharing: pl.sharing, Fresh: c.Fresh}
 			b.playing.Stuck = pl.stuckCounters(c)
 			byKey[key], tasks = &open{Batch: b}, append(tasks, func() { on.playBatch(ctx, b) })
 		}

@@ -31,6 +31,11 @@ func (pool *Pool) Acquire(ctx context.Context, p *Probe) (d *Deployment, err err
 	if pool.mu.Unlock(); d != nil {
 		return d, nil
 	}
+	return pool.Start(ctx, p)
+}
+
+// Start is like Acquire, but always starts a broker.
+func (pool *Pool) Start(ctx context.Context, p *Probe) (d *Deployment, err error) {
 	logs, err := os.MkdirTemp("", "purgelab-replay-")
 	if err != nil {
 		return nil, err

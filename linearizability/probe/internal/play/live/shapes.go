@@ -22,6 +22,9 @@ func (pl *Player) inspectShapes(ctx context.Context, o *play.Survey, lead *Probe
 	if err := pl.surveyProtocol(ctx, o, &search, lead.Topic.Broker); err != nil {
 		return errors.Join(err, exited(ctx, nodes))
 	}
+	if err := pl.inspectCompaction(ctx, o, lead, nodes, search.Compaction); err != nil || o.Default.Profile.RefusesPurges {
+		return err
+	}
 	if o.Shapes, err = pl.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.Shapes); err != nil {
 		return err
 	}
@@ -58,6 +61,9 @@ func (pl *Player) surveyProtocol(ctx context.Context, o *play.Survey, search *ad
 	}
 	if search.Shapes = slices.DeleteFunc(slices.Clone(search.Shapes), survey.Refuses); survey.Refuses(search.Lifecycle) {
 		search.Lifecycle = nil
+	}
+	if survey.Refuses(search.Compaction) {
+		search.Compaction = nil
 	}
 	return nil
 }

@@ -62,6 +62,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 	pl.sizePools()
 	pl.tryKeepingProcesses(ctx, s)
 	pl.reportDeviations(ctx, s)
+	pl.tryCleaner(ctx, s)
 	return s, result.Remove(c.Out)
 }
 

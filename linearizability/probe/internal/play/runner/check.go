@@ -57,7 +57,8 @@ func Check(ctx context.Context, r Observations) (o Checked) {
 	}
 	if v, ok := errors.AsType[*adapter.Violation](r.Incomplete); ok {
 		o.Violations, o.Err = append(o.Violations, v.Checked()), nil
-	} else if len(r.Confirmed) > 0 {
+	}
+	if len(r.Confirmed) > 0 {
 		o.Violations, o.Err = append(o.Violations, r.Confirmed...), nil
 	}
 	switch o.Violations = append(o.Violations, r.Observed...); {
