@@ -23,12 +23,17 @@ func indexedProfile() adapter.Profile {
 }
 
 // doIndexed serves the requests that a plain mockStream lacks. It returns false for any other. The quirk
-// "stale-X" makes the index X miss every removal.
+// "stale-X" makes the index X miss every removal, "appends-update-X" only until the next append, and "late-X" only for a moment.
 func (s *mockStream) doIndexed(o *operation.Op) (answer operation.Answer, served bool) {
 	ask := &o.Ask
 	index := func(name string) []entry {
-		if s.is("stale-" + name) {
+		switch {
+		case s.is("stale-" + name):
 			return s.all
+		case s.is("appends-update-" + name):
+			return s.atAppend
+		case s.is("late-" + name):
+			return s.past.lagging()
 		}
 		return s.live
 	}

@@ -14,6 +14,7 @@ import (
 type mockStream struct {
 	mock
 	all, live []entry
+	atAppend  []entry           // live, as of the latest append
 	skipped   int64             // the positions that purges have jumped over
 	past      timeline[[]entry] // of live
 	cursors   map[string]int64
@@ -45,6 +46,7 @@ func (s *mockStream) do(_ int, o *operation.Op) (operation.Answer, error) {
 			s.live = append(s.live, e)
 		}
 		s.rollUp(ask)
+		s.atAppend = s.live
 		return at(e.at), nil
 	case o.F == operation.ListOffsets && ask.Which == op.EarliestOffset && len(s.live) > 0:
 		return at(s.live[0].at), nil

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 
@@ -82,6 +83,20 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 				require.Equal(t, string(c.class), r.Groups[0].Class, titles(r.Groups))
 			})
 		})
+	}
+}
+
+func TestCountsFollowAPurgeWithoutAReportOfLag(t *testing.T) {
+	profile := withFeatures(subjectProfile(), operation.FeatureCount, operation.FeatureCountPending)
+	replay := func(o *Options) { o.Replay = workload(t, "append m1 m2\npurge") }
+	for quirks, want := range map[string]verdict.Verdict{
+		"appends-update-count": verdict.Fail, "appends-update-pending": verdict.Fail, "delivers-late late-count late-pending": verdict.Pass,
+	} {
+		for _, how := range []func(*Options){settleOnly, replay} {
+			r := probeMock(t, profile, quirks, how)
+			require.Equal(t, want, r.Verdict, "%s: %s", quirks, r.Reason)
+			require.Equal(t, want == verdict.Fail, strings.HasPrefix(r.Reason, string(broker.WrongCounter)), r.Reason)
+		}
 	}
 }
 

@@ -47,7 +47,7 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 		}
 		return err
 	}
-	if c.options.Contract == nil || c.recorder.recorded() == nil {
+	if !c.previewsHistory() {
 		Sleep(ctx, 2*c.countDelay)
 		return send()
 	}
@@ -87,6 +87,11 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 		}
 	}
 	return send()
+}
+
+// previewsHistory reports whether the history can be checked while it is being recorded.
+func (t *Traffic) previewsHistory() bool {
+	return t.options.Contract != nil && t.recorder.recorded() != nil
 }
 
 // checkCounts returns the classes of the violations in the counts with which the history ends. The same replies in the

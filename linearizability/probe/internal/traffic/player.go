@@ -399,6 +399,9 @@ func (p *Player) ReadBack(ctx context.Context) error {
 		if err == nil && undisturbed {
 			err = p.readAround(ctx, removed)
 		}
+		if err == nil && undisturbed {
+			err = p.period.countBeforeAppend(ctx)
+		}
 		if err == nil {
 			err = p.catchUp(ctx, true)
 		}

@@ -130,6 +130,9 @@ func (s *settling) purgeAndRead(ctx context.Context, bookmark *operation.Positio
 		s.firstReader++
 		err = s.readUndisturbed(ctx, []op.Payload{purged.payload}, adapter.Keys[s.firstReader%len(adapter.Keys)])
 	}
+	if err == nil && purged.payload != "" {
+		err = s.countBeforeAppend(ctx)
+	}
 	if err == nil {
 		_, err = s.catchUp(ctx)
 	}

@@ -59,12 +59,28 @@ func (s *settling) readUndisturbed(ctx context.Context, removed []op.Payload, ke
 	return nil
 }
 
+// countBeforeAppend sends the counts that readUndisturbed had to leave out, because nothing shows when the consumers
+// have caught up. The counts wait for that by themselves, but a consumer's poll would not. An append must therefore
+// come next, which ends their settled period.
+func (s *settling) countBeforeAppend(ctx context.Context) error {
+	counts := s.profile.Has(operation.FeatureCount) || s.profile.Has(operation.FeatureCountPending)
+	if s.settled || !counts || !s.lagsOnlyInConsumers() || !s.previewsHistory() {
+		return nil
+	}
+	s.markSettled(s.newWait(ctx))
+	return s.inspectAndCount(ctx)
+}
+
+func (s *settling) lagsOnlyInConsumers() bool {
+	c := s.profile.Contract()
+	return !c.AllowsStaleReads() && !c.AllowsShortPolls() && !c.AllowsLatePurges()
+}
+
 // reportsLag reports whether the broker can show that it has caught up without a new message. That
 // is so if only its consumers may lag, and the adapter can ask them.
 func (s *settling) reportsLag() bool {
-	c := s.profile.Contract()
 	_, asks := s.conn.(adapter.Lagging)
-	return asks && !c.AllowsStaleReads() && !c.AllowsShortPolls() && !c.AllowsLatePurges()
+	return asks && s.lagsOnlyInConsumers()
 }
 
 // settlesAtOnce reports whether a settled period can begin without a new message, and is of any use.
