@@ -55,6 +55,8 @@ type ReportStep struct {
 	Action   Action
 	Role     string // all, leader or follower
 	Pause    time.Duration
+	// Leads says, for each consumer, whether the node of Role is to lead it.
+	Leads map[string]bool
 	// Spares holds the messages with which each pass of Clean is caused and seen. Blocked is set if an open transaction
 	// may hold the cleaner up.
 	Spares  [][]op.Payload

@@ -43,6 +43,14 @@ type ConsumerLeading interface {
 	Leaders(context.Context) (nodes []int, err error)
 }
 
+// ConsumerLocating is a Broker that can name the leader of one consumer.
+type ConsumerLocating interface {
+	ConsumerLeader(ctx context.Context, key string) (node int, err error)
+}
+
+// PlaceConsumers is the action that gives the consumers their leaders, as ReportStep.Leads says.
+const PlaceConsumers Action = "place-consumers"
+
 // MetadataLeading is a Broker that needs a further leader to create or delete a topic or a consumer.
 type MetadataLeading interface {
 	// CheckMetadata fails while there is none.

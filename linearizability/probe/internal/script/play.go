@@ -74,6 +74,8 @@ type Played struct {
 	RaceError error
 	// Hang is the timeout that the step met between a failed call and the node's restart.
 	Hang error
+	// Leads says, for a fault of one node, whether that node led each consumer. It lacks those for which that is not known.
+	Leads map[string]bool
 
 	// unserved is the request that repeatUnserved must send, or nil.
 	unserved *operation.Op
@@ -323,6 +325,9 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 			}
 		}
 		victims = p.Nemesis.Choose(ctx, last.Role)
+		if len(victims) == 1 && p.Nodes > 1 {
+			p.played[to-1].Leads = p.player.LedBy(ctx, victims[0])
+		}
 		if last.Fault().KeepsDown() && len(victims) < p.Nodes {
 			defer p.player.Avoid(victims)
 		}

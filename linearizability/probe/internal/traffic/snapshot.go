@@ -56,6 +56,24 @@ func (p *Player) AwaitLeaders(ctx context.Context) error {
 	return p.retryWithLeaders(ctx, func() error { return nil })
 }
 
+// LedBy says, for each consumer whose leader the broker can name, whether that is a node. It asks nothing while other
+// scripts share the broker, because they would all wait for that.
+func (p *Player) LedBy(ctx context.Context, node int) map[string]bool {
+	b, ok := p.broker.(adapter.ConsumerLocating)
+	if !ok || p.options.Neighbours != nil || !p.profile.Has(operation.FeaturePollNext) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, leadersTimeout)
+	defer cancel()
+	leads := map[string]bool{}
+	for _, key := range adapter.Keys {
+		if leader, err := b.ConsumerLeader(ctx, key); err == nil {
+			leads[key] = leader == node
+		}
+	}
+	return leads
+}
+
 // AwaitMetadata waits until the broker can create and delete topics and consumers, if it can tell.
 func (p *Player) AwaitMetadata(ctx context.Context) error {
 	b, ok := p.broker.(adapter.MetadataLeading)

@@ -43,9 +43,13 @@ type peer struct {
 func (b *broker) groups() []raftGroup {
 	groups := []raftGroup{{"STREAM", b.Topic}}
 	for _, key := range b.consumers() {
-		groups = append(groups, raftGroup{"CONSUMER", b.Topic + "." + key})
+		groups = append(groups, b.consumerGroup(key))
 	}
 	return groups
+}
+
+func (b *broker) consumerGroup(key string) raftGroup {
+	return raftGroup{"CONSUMER", b.Topic + "." + key}
 }
 
 func (c *client) leaderOf(ctx context.Context, g raftGroup) (node int, followers []peer, _ error) {
@@ -83,6 +87,15 @@ func (b *broker) Leaders(ctx context.Context) (nodes []int, err error) {
 		return nil
 	})
 	return nodes, err
+}
+
+// ConsumerLeader implements adapter.ConsumerLocating.
+func (b *broker) ConsumerLeader(ctx context.Context, key string) (node int, err error) {
+	err = b.with(ctx, func(c *client) (err error) {
+		node, _, err = c.leaderOf(ctx, b.consumerGroup(key))
+		return err
+	})
+	return node, err
 }
 
 // CheckMetadata implements adapter.MetadataLeading with a request that only that leader answers.

@@ -30,6 +30,8 @@ type stepList struct {
 	// fault is the step of the active fault, or nil. settled identifies the latest settled period.
 	fault   *script.Step
 	settled int64
+	// placed is the number of the script's steps whose faults have had placeConsumers.
+	placed int
 }
 
 // reportSteps returns the steps of the probe's replay, up to the last of the cited requests.
@@ -54,6 +56,9 @@ func (p probe) reportSteps(cited []*operation.Op) *adapter.Reproducer {
 		}
 	}
 	l.findConsumers(len(played))
+	if first := slices.IndexFunc(p.Script.Steps, func(s script.Step) bool { return s.IsFault() }); first >= 0 && first < len(played) {
+		l.placeConsumers(first) // a change of leader just before the fault would reset what the steps have built up
+	}
 	for i := range played {
 		l.addStep(i)
 	}
@@ -92,6 +97,7 @@ func (l *stepList) addStep(i int) {
 		if next := &l.Script.Steps[k]; next.IsFault() && !next.Replaces(l.fault, l.Nodes) {
 			l.endFault()
 			l.addOwnRequests(l.Played[k].Lines)
+			l.placeConsumers(k)
 		}
 	}
 	step := adapter.ReportStep{Races: s.Races, Delay: s.Delay}

@@ -2,6 +2,7 @@ package bugreport
 
 import (
 	"fmt"
+	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/script"
@@ -30,6 +31,36 @@ func (l *stepList) snapshot() adapter.ReportStep {
 		return adapter.ReportStep{Text: "Keep that node down until the log starts beyond its end.", Action: adapter.Sleep}
 	}
 	return adapter.ReportStep{Text: "Make the other nodes compact their logs, so that the stopped one needs a snapshot."}
+}
+
+// placeConsumers adds the step that gives the consumers the leaders which they had at the fault of the script's step i.
+// Chance chooses them, and a consumer that loses its leader may answer otherwise.
+func (l *stepList) placeConsumers(i int) {
+	if i < l.placed {
+		return
+	}
+	l.placed = i + 1
+	step := adapter.ReportStep{Action: adapter.PlaceConsumers, Role: string(l.Script.Steps[i].Role), Leads: map[string]bool{}}
+	var led []string
+	for _, key := range l.Consumers {
+		leads, known := l.Played[i].Leads[key]
+		if known {
+			step.Leads[key] = leads
+		}
+		if leads {
+			led = append(led, code(key))
+		}
+	}
+	if len(step.Leads) == 0 {
+		return
+	}
+	step.Text = fmt.Sprintf("The next fault hits %s. Move the consumers' leaders so that this node leads ", l.victims(l.Script.Steps[i].Role))
+	if led == nil {
+		step.Text += "none."
+	} else {
+		step.Text += "only " + strings.Join(led, " and ") + "."
+	}
+	l.add(step)
 }
 
 func (l *stepList) election() adapter.ReportStep {
