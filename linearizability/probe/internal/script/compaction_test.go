@@ -67,3 +67,14 @@ func TestScriptsAreTrimmedInTheSameRounds(t *testing.T) {
 	require.Equal(t, []string{"append m2 subject=b transactional_id=p1", "end-transaction committed=false transactional_id=p1"}, trimmed[1].Lines())
 	require.LessOrEqual(t, rounds, len(whole.Steps))
 }
+
+func TestScriptThatNeedsCompactionKeepsItsPasses(t *testing.T) {
+	trimmed := TrimTogether(t.Context(), []*Script{parse(t, compacting)}, true, func(_ context.Context, parts [][]*Script) [][]bool {
+		var failed []bool
+		for _, part := range parts[0] { // the cleaner also runs without the step
+			failed = append(failed, part.Settings["cleanup"] == "compact" && strings.Contains(part.String(), "tombstone"))
+		}
+		return [][]bool{failed}
+	})
+	require.Equal(t, []string{"append m3 subject=a tombstone=true", "clean 4"}, trimmed[0].Lines())
+}

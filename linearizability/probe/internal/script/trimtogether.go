@@ -18,9 +18,13 @@ func TrimTogether(ctx context.Context, scripts []*Script, fixedNodes bool, failE
 		if single := s.forOneNode(); !fixedNodes && s.Nodes > 1 && single != nil {
 			smaller = append(smaller, single)
 		}
-		return slices.DeleteFunc(smaller, func(r *Script) bool {
-			return len(r.Steps) == 0 || len(r.Settings) == 0 && r.Find(Clean) != nil // no default topic is compacted
-		})
+		if s.Find(Clean) != nil {
+			// No default topic is compacted. A compacted one is also cleaned unasked, but only if the
+			// outage happens to last long enough. The last pass and the settings therefore go together.
+			smaller = slices.DeleteFunc(smaller, func(r *Script) bool { return len(r.Settings) == 0 || r.Find(Clean) == nil })
+			smaller = append(smaller, s.withoutCompaction())
+		}
+		return slices.DeleteFunc(smaller, func(r *Script) bool { return len(r.Steps) == 0 })
 	}
 	for slices.Contains(final, false) && ctx.Err() == nil {
 		parts := make([][]*Script, len(best))
@@ -37,6 +41,13 @@ func TrimTogether(ctx context.Context, scripts []*Script, fixedNodes bool, failE
 		}
 	}
 	return best
+}
+
+// withoutCompaction returns the script on a default topic, without its passes of the cleaner.
+func (s *Script) withoutCompaction() *Script {
+	c := s.filter(func(_ int, step *Step) bool { return step.Verb != Clean })
+	clear(c.Settings)
+	return c
 }
 
 // withFewerFaults returns the script without each of its faults.
