@@ -161,7 +161,7 @@ func (b *broker) segmentBytes() int {
 func (b *broker) recordBytes() int { return b.Settings.Int(adapter.PayloadBytes.Name) + 100 }
 
 // tuning lists the keys of a topic's configuration that a setting works without. Compatible servers often lack them.
-var tuning = []string{"min.insync.replicas", "segment.ms", "min.cleanable.dirty.ratio"}
+var tuning = []string{"min.insync.replicas", "segment.ms", "min.cleanable.dirty.ratio", "file.delete.delay.ms"}
 
 // topicConfig returns the configuration of the topic.
 func (b *broker) topicConfig() map[string]string {
@@ -183,6 +183,10 @@ func (b *broker) topicConfig() map[string]string {
 	if policy := b.Settings["cleanup"]; policy != "" {
 		config["cleanup.policy"], config["segment.ms"] = strings.ReplaceAll(policy, "+", ","), segmentMillis
 		config["min.cleanable.dirty.ratio"] = "0"
+	}
+	if b.Settings["cleanup"] == "compact" {
+		// Kafka closes the connection of a Fetch whose segment it deletes, and each pass replaces a segment.
+		config["file.delete.delay.ms"] = "3000"
 	}
 	if limit := b.Settings[deleteRetention]; limit != "" {
 		config["delete.retention.ms"] = limit
