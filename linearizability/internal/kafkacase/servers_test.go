@@ -57,7 +57,7 @@ func TestCasesOnPurgelabd(t *testing.T) {
 	suite.Integration(t)
 	program, addrs := suite.Purgelabd(t), freeAddrs(t)
 	server := serve(t, addrs[0], program, "--data", t.TempDir(), "--kafka", addrs[0], "--http", addrs[1])
-	runFiles(t, server, false, "transactions", "incremental-alter-configs", "retention-bytes", "segment-bytes")
+	runFiles(t, server, false, "transactions", "incremental-alter-configs", "retention-bytes", "segment-bytes", "delete-retention")
 }
 
 func freeAddrs(t *testing.T) (addrs [2]string) {
