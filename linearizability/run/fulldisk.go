@@ -107,9 +107,16 @@ func (f *filling) request(ctx context.Context, o sim.Order) (stuck *sim.Obstacle
 	return f.within(ctx, RestTicks, f.cluster.Clients.Idle)
 }
 
+// insistTicks bounds all attempts of one removal, some of which the planned faults may defeat.
+const insistTicks = 8 * RestTicks
+
 // insist repeats a removal until it is answered. It needs no session, which a full replica could not open.
 func (f *filling) insist(ctx context.Context, removal op.Request) (stuck *sim.Obstacle, err error) {
+	begun := f.cluster.Now()
 	for answered := false; !answered; answered = f.script.outcome == sim.Answered {
+		if ticksSince(begun, f.cluster) > insistTicks {
+			return &sim.Obstacle{Check: "removal-not-answered", Text: fmt.Sprintf("a %v on full disks got no answer in %d ticks", removal.Kind, insistTicks)}, nil
+		}
 		if stuck, err = f.request(ctx, sim.Order{Request: new(removal), Sessionless: true}); stuck != nil || err != nil {
 			return stuck, err
 		}

@@ -119,3 +119,16 @@ func TestReplicaThatNeedsRoomToFreeRoomIsStuck(t *testing.T) {
 	}
 	t.Fatal("no replica is stuck")
 }
+
+func TestRushEndsIfPurgesLeaveMessages(t *testing.T) {
+	var reasons []string
+	for seed := range uint64(4) {
+		s := Settings{Seed: seed, Design: "advance", Ops: 20, Clients: 2, Tune: "disk-kib=256,rushes=1,election-ticks=10", Defect: "start-not-stored", NoTrace: true}
+		r, err := Run(t.Context(), s)
+		require.NoError(t, err)
+		for _, result := range r.Results {
+			reasons = append(reasons, result.Reason)
+		}
+	}
+	require.Contains(t, strings.Join(reasons, "\n"), "still holds messages after")
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"purgelab/impl/sim"
 	"purgelab/model/op"
@@ -222,6 +223,9 @@ func (f *filling) purgeAll(ctx context.Context) (stuck *sim.Obstacle, err error)
 	}
 	// An abandoned append may follow a purge, and stay on a replica that has no room for it.
 	for round := 0; round == 0 || f.retainsMessages(); round++ {
+		if round > 2*rushRequests { // more than were abandoned
+			return &sim.Obstacle{Check: "purge-leaves-messages", Text: fmt.Sprintf("a leader still holds messages after %d purges", round)}, nil
+		}
 		for p := range f.settings.Partitions {
 			if stuck, err = f.insist(ctx, op.Request{Kind: op.Purge, Partition: op.Partition(c.Latest(p))}); stuck != nil || err != nil {
 				return stuck, err
