@@ -25,13 +25,15 @@ func finding(v *report.Violation, seen *invariant.Violation) string {
 		last := v.Shown[len(v.Shown)-1]
 		return fmt.Sprintf("“%s” returned “%s”", excerpt.Head(last.Request, maxClause/2), excerpt.Head(last.Answer, maxClause/2))
 	}
-	what := seen.Text
-	if before, _, _ := strings.Cut(what, seen.Error); before != "" {
+	what := strings.TrimPrefix(strings.TrimPrefix(seen.Text, "after "+seen.Trial+" at this point: "), "it ")
+	if before, _, found := strings.Cut(what, seen.Error); found && before != "" {
 		what = before
+	} else if seen.Error != "" { // the text is the error itself, whose causes follow a colon
+		what, _, _ = strings.Cut(what, ": ")
 	}
 	what, _, _ = strings.Cut(what, "\n")
 	what, _, _ = strings.Cut(what, "; ")
-	what = excerpt.Head(strings.TrimRight(strings.TrimPrefix(what, "after "+seen.Trial+" at this point: "), ":,( "), maxClause)
+	what = excerpt.Head(strings.TrimRight(what, ":,( "), maxClause)
 	switch {
 	case what == "":
 		return ""
