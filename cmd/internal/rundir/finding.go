@@ -16,6 +16,9 @@ const maxClause = 160
 // predicate matches the text of a violation that begins with a verb, whose subject is the replica.
 var predicate = regexp.MustCompile(`^(would|lost|has|is|sent|[a-z]+ed) `)
 
+// unclosedRemark matches the beginning of a remark in parentheses whose end has been cut off.
+var unclosedRemark = regexp.MustCompile(` \([^)]*$`)
+
 // finding says in one clause what was lost or returned. seen is nil unless an invariant has shown the violation.
 func finding(v *report.Violation, seen *invariant.Violation) string {
 	if seen == nil {
@@ -33,6 +36,7 @@ func finding(v *report.Violation, seen *invariant.Violation) string {
 	}
 	what, _, _ = strings.Cut(what, "\n")
 	what, _, _ = strings.Cut(what, "; ")
+	what = unclosedRemark.ReplaceAllString(what, "")
 	what = excerpt.Head(strings.TrimRight(what, ":,( "), maxClause)
 	switch {
 	case what == "":

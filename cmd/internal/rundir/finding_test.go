@@ -22,6 +22,7 @@ func TestFindingIsOneClause(t *testing.T) {
 	}{
 		{trial, nil, "after a power loss, replica 1 would not recover"},
 		{trial, lost, "replica 1 would not recover, because its disk had lost the removal of x"},
+		{invariant.Violation{Replica: 2, Text: "its log does not count (readable; ends at op 4)"}, nil, "on replica 2, its log does not count"},
 		{shutdown, lost, "replica 2 would not recover from its shutdown, because its disk had lost the removal of x"},
 		{invariant.Violation{Replica: 2, Text: "recovered op 3 after acknowledging op 4"}, lost, "replica 2 recovered op 3 after acknowledging op 4"},
 		{invariant.Violation{Replica: 2, Error: "its log is cut", Text: "its log is cut; its last fault was a crash"}, nil, "on replica 2, its log is cut"},
