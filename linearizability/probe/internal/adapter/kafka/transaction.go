@@ -89,7 +89,8 @@ func (c *client) produceInTransaction(ctx context.Context, name string, batch km
 		if err != nil {
 			return 0, err
 		}
-		if resp = answer.(*kmsg.ProduceResponse); !hasOnePartition(resp) {
+		resp = answer.(*kmsg.ProduceResponse)
+		if !hasOnePartition(resp) {
 			return 0, errMalformed
 		}
 		return resp.Topics[0].Partitions[0].ErrorCode, nil
