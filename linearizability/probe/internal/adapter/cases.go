@@ -34,8 +34,11 @@ const (
 // ProtocolCases names the survey and the cases of a Conforming broker.
 const ProtocolCases = "protocol-cases"
 
+// KeysAndHeaders names the check that a record keeps its key and headers.
+const KeysAndHeaders = "keys-and-headers"
+
 // OmittableChecks names the checks that a user can leave out, like the features of Omittable.
-var OmittableChecks = []string{ProtocolCases, "reported-bounds", "produce-log-start", "keys-and-headers", "creation-replies"}
+var OmittableChecks = []string{ProtocolCases, "reported-bounds", "produce-log-start", KeysAndHeaders, "creation-replies"}
 
 // Waiver is an element of OmittableChecks, or an allowance.
 type Waiver string

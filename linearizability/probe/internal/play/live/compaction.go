@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
@@ -42,7 +41,7 @@ func (pl *Player) tryCleaner(ctx context.Context, o *play.Survey) {
 	if o.Compaction == nil || pl.root.AdapterConfig().Local || !slices.ContainsFunc(adapter.CompactionFeatures, o.Compaction.Profile.Has) {
 		return
 	}
-	if slices.ContainsFunc(o.Deviations, func(d adapter.Deviation) bool { return d.Waiver == kafkacase.KeysAndHeaders }) {
+	if slices.ContainsFunc(o.Deviations, func(d adapter.Deviation) bool { return d.Waiver == adapter.KeysAndHeaders }) {
 		o.Compaction, o.Lacks = nil, append(o.Lacks, "tombstones, which need keys and headers")
 		return
 	}
