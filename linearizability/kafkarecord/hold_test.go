@@ -107,13 +107,28 @@ func TestRemovalHidesNoLoss(t *testing.T) {
 
 func TestChangeOfAccessWaitsOnlyForUnreadWrites(t *testing.T) {
 	suite.Integration(t)
-	r := start(t, realPatience, startMock(t, "correct").address)
-	c := newRawClient(t, r)
-	c.send(createRequest("t", 1), produceRequest("t", 0, -1, batchAt(0, "ab")), commitRequest("t", 0, 1))
-	admin := &connection{Recorder: r}
-	require.NotZero(t, admin.hold(t.Context(), kmsg.CreateACLs, nil))
-	require.Zero(t, admin.hold(t.Context(), kmsg.DeleteACLs, nil))
-	stop(t, r).requirePass(t) // without a final read
+	for key, waits := range map[kmsg.Key]bool{
+		kmsg.CreateACLs: true, kmsg.DeleteACLs: true, kmsg.AlterUserSCRAMCredentials: true, kmsg.ExpireDelegationToken: true,
+		kmsg.AlterClientQuotas: true, kmsg.UnregisterBroker: true, kmsg.ControlledShutdown: true, kmsg.StopReplica: true,
+		kmsg.ElectLeaders: true, kmsg.AlterPartitionAssignments: true, kmsg.AlterReplicaLogDirs: true,
+		kmsg.DescribeACLs: false, kmsg.DescribeLogDirs: false,
+	} {
+		t.Run(key.Name(), func(t *testing.T) {
+			r := start(t, realPatience, startMock(t, "correct").address)
+			c := newRawClient(t, r)
+			c.send(createRequest("t", 1), produceRequest("t", 0, -1, batchAt(0, "ab")), commitRequest("t", 0, 1))
+			admin := &connection{Recorder: r}
+			require.Equal(t, waits, admin.hold(t.Context(), key, key.Request()) != 0)
+			require.Zero(t, admin.hold(t.Context(), key, key.Request()))
+
+			o := stop(t, r) // without a final read
+			if waits {
+				o.requirePass(t)
+			} else {
+				o.requireUndecided(t, "records: 2 acknowledged, 0 read back")
+			}
+		})
+	}
 }
 
 func TestUnreadWritesPreventAPass(t *testing.T) {
