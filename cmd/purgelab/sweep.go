@@ -44,11 +44,10 @@ output directory gets one line per run in runs.jsonl and a run directory for eac
 that did not pass. Runs that fail the same check are
 grouped, and each group shows its shortest run, with the path of its HTML page.
 
-The default sweep, of seeds ` + defaultSeeds + `, takes about a minute on two cores. A sweep
-explores unless --faults or --vary is given: each seed chooses a design, a variant and
-all other settings that no flag fixes. With --faults alone, the other settings have
-their defaults. So they have in the command that replays a rejected trace,
---seeds N..N --traces.
+The default sweep has the seeds ` + defaultSeeds + `. A sweep explores unless --faults or --vary
+is given: each seed chooses a design, a variant and all other settings that no flag
+fixes. With --faults alone, the other settings have their defaults. So they have in the
+command that replays a rejected trace, --seeds N..N --traces.
 
 A run in which no request gets a reply is counted apart. If the sweep explores, so is a
 run whose violations all have a documented cause, such as floors that differ. Neither

@@ -34,8 +34,8 @@ const (
 
 const figuresHeader = `Measured on %d cores of %s/%s with %s.
 
-| history | operations | fast | seconds | µs per operation | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
-|---|---|---|---|---|---|---|---|---|---|
+| history | operations | fast | seconds | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
+|---|---|---|---|---|---|---|---|---|
 `
 
 // aroundTable returns the text of a page before and after the checker table.
@@ -85,8 +85,8 @@ func BenchmarkFigures(b *testing.B) {
 		if porcupine.Verdict == verdict.Undecided {
 			ratio = "> " + ratio
 		}
-		table += fmt.Sprintf("| %s | %d | %s | %.3f | %.0f | %d | %s | %.3f | %d | %s |\n",
-			h.name, fast.Operations, fast.Verdict, fast.seconds, 1e6*fast.seconds/float64(fast.Operations), fast.peakKiB>>10,
+		table += fmt.Sprintf("| %s | %d | %s | %.3f | %d | %s | %.3f | %d | %s |\n",
+			h.name, fast.Operations, fast.Verdict, fast.seconds, fast.peakKiB>>10,
 			porcupine.Verdict, porcupine.seconds, porcupine.peakKiB>>10, ratio)
 	}
 	if *figuresFile == "" {
