@@ -36,9 +36,12 @@ func TestCIGuide(t *testing.T) {
 	require.Len(t, guide, 2)
 	preparation, workflow := guide[0], guide[1]
 	if !suite.Exhaustive() {
-		preparation.Text = strings.Replace(preparation.Text, "--quick", "--case delete-records-010", 1)
+		const keepOneCase = "find ci/vectors -name '*.gz' ! -name 'delete-records-010.*' -delete\n"
+		preparation.Text = strings.Replace(preparation.Text, "purgelab vectors run", keepOneCase+"purgelab vectors run", 1)
 	}
-	t.Setenv("PATH", filepath.Dir(suite.Purgelab(t))+string(os.PathListSeparator)+os.Getenv("PATH"))
+	python, err := suite.Python()
+	require.NoError(t, err)
+	t.Setenv("PATH", strings.Join([]string{filepath.Dir(suite.Purgelab(t)), filepath.Dir(python), os.Getenv("PATH")}, string(os.PathListSeparator)))
 	preparation.Follow(t, dir)
 	save(workflow.File, workflow.Text)
 	doctest.Step{Text: "go run " + actionlint + " " + workflow.File}.Follow(t, dir)

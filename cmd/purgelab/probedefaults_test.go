@@ -26,9 +26,11 @@ const logCommand = "python3 log.py {port} {data}"
 // useSmallBroker changes to a new directory that has the guide's adapter, its edited broker, and a script.
 func useSmallBroker(t *testing.T, steps string, edits ...string) {
 	suite.Integration(t)
-	if _, err := exec.LookPath("python3"); err != nil || !powerfs.Available() {
+	python, err := suite.Python()
+	if err != nil || !powerfs.Available() {
 		suite.Unsupported(t, "needs python3 and FUSE")
 	}
+	t.Setenv("PATH", filepath.Dir(python)+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/small-broker")))
 	t.Chdir(dir)
@@ -58,8 +60,11 @@ func TestSearchRequiresADurableCreation(t *testing.T) {
 		edits []string
 		want  int
 	}{
-		"correct":  {nil, exitPass},
-		"its file": {[]string{"self.create(self.start_file, ", "self.start_file.write_text(", "in self.start_file, directory", "in directory"}, exitViolated},
+		"correct": {nil, exitPass},
+		"its file": {[]string{
+			"self.create(self.start_file, ", "self.start_file.write_text(", "in self.start_file, directory", "in directory",
+			"except OSError", "except (OSError, ValueError)", // an exit is confirmed much sooner than a hang
+		}, exitViolated},
 		"its name": {[]string{"directory, directory.parent:", "directory:"}, exitViolated},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -3,7 +3,6 @@ package main
 import (
 	"flag"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -37,8 +36,7 @@ func TestScripts(t *testing.T) {
 	require.NoError(t, err)
 	cache, err := tlc.CacheDir()
 	require.NoError(t, err)
-	// A version manager's python3 is a shell script that takes longer than an adapter does.
-	python, _ := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output()
+	python, _ := suite.Python()
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		UpdateScripts:       *update,
@@ -47,7 +45,7 @@ func TestScripts(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			e.Values[testKey{}] = e.T()
 			e.Setenv("ROOT", root)
-			e.Setenv("PYTHON", string(python))
+			e.Setenv("PYTHON", python)
 			e.Setenv("PURGELAB_CACHE", cache)
 			// BIN holds the program alone, for scripts in which tools are missing.
 			e.Setenv("BIN", filepath.SplitList(e.Getenv("PATH"))[0])

@@ -16,6 +16,17 @@ const (
 	PurgelabdVariable = "PURGELAB_TEST_SERVER"
 )
 
+// Python returns the path of the interpreter itself. A version manager's python3 is a shell script that takes
+// longer to start than a test's adapter does.
+func Python() (string, error) {
+	path, err := findPython()
+	return string(path), err
+}
+
+var findPython = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("python3", "-c", "import sqlite3, sys; print(sys.executable, end='')").Output()
+})
+
 // Purgelab returns the path of the program purgelab. Under a plain go test it builds the program itself.
 func Purgelab(t testing.TB) string {
 	t.Helper()

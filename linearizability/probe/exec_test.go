@@ -3,10 +3,8 @@ package probe
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -25,10 +23,8 @@ func exampleAdapter(t *testing.T, edits ...string) Options {
 	return editedAdapter(t, "sqlite", edits...)
 }
 
-var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sqlite3, sys; print(sys.executable, end='')").Output)
-
 func editedAdapter(t *testing.T, name string, edits ...string) Options {
-	python, err := findPython()
+	python, err := suite.Python()
 	if err != nil {
 		suite.Unsupported(t, "the example adapter needs python3 with sqlite3")
 	}
@@ -40,7 +36,7 @@ func editedAdapter(t *testing.T, name string, edits ...string) Options {
 	script := filepath.Join(t.TempDir(), "adapter.py")
 	require.NoError(t, os.WriteFile(script, []byte(source), 0o644))
 	o := testOptions(t, "exec")
-	o.Command, o.Clients = []string{string(python), script}, 2
+	o.Command, o.Clients = []string{python, script}, 2
 	return o
 }
 

@@ -19,7 +19,7 @@ import (
 
 // pythonMock returns the options for an adapter and, unless it is empty, a node command of testdata/mocks.
 func pythonMock(t *testing.T, node string, adapter ...string) Options {
-	python, err := findPython()
+	python, err := suite.Python()
 	if err != nil {
 		suite.Unsupported(t, "the mock needs python3")
 	}
@@ -27,8 +27,8 @@ func pythonMock(t *testing.T, node string, adapter ...string) Options {
 	require.NoError(t, err)
 	o := Defaults("exec")
 	o.Out, o.Fixed, o.SettleTimeout = t.TempDir(), []string{"faults"}, time.Second
-	if o.Command = append([]string{string(python), filepath.Join(mocks, adapter[0])}, adapter[1:]...); node != "" {
-		o.NodeCommand = string(python) + " " + filepath.Join(mocks, node)
+	if o.Command = append([]string{python, filepath.Join(mocks, adapter[0])}, adapter[1:]...); node != "" {
+		o.NodeCommand = python + " " + filepath.Join(mocks, node)
 	}
 	return o
 }

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,19 +18,14 @@ import (
 
 // These tests run the broken and the correct logs of testdata/logs/records.py. It is a process, so the driver sees its threads.
 
-// python is the interpreter itself. A version manager's python3 is a shell script that takes longer than a case does.
-var python = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output()
-})
-
 func recordLog(t *testing.T, switches string) []string { return pythonLog(t, "records.py", switches) }
 
 func pythonLog(t *testing.T, name, switches string) []string {
-	interpreter, err := python()
+	interpreter, err := suite.Python()
 	require.NoError(t, err)
 	script, err := filepath.Abs("testdata/logs/" + name)
 	require.NoError(t, err)
-	return append([]string{string(interpreter), "-S", script}, strings.Fields(switches)...)
+	return append([]string{interpreter, "-S", script}, strings.Fields(switches)...)
 }
 
 // runRecordLog runs the case of delete-records with the given number.
