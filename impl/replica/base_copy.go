@@ -172,7 +172,7 @@ func (r *Replica) stepCopy(in *Input) error {
 	case in.Request != nil:
 		r.out.Answers = append(r.out.Answers, Answer{Token: in.Request.Token, Reply: op.Reply{Code: op.NotReady}})
 	case in.Intents != nil:
-		c.intents = append(c.intents, in.Intents...)
+		r.learnIntents(in.Intents)
 	case in.Tick && c.source == nil && more:
 		r.tickCopy(next)
 	case in.Work && c.pull != nil && c.source == nil && c.pull.Left() > 0: // chunks are on their way
@@ -326,7 +326,6 @@ func (r *Replica) finishCopy() error {
 	if err != nil {
 		return err
 	}
-	next.learnIntents(c.intents)
 	r.replaceWith(next)
 	return nil
 }

@@ -305,3 +305,27 @@ func TestMissedChangeIsNotForgotten(t *testing.T) {
 	}
 	require.Equal(t, want, c.replicas[down-1].node.Members())
 }
+
+// A member that the leader has removed restarts under a new ID. If its base is compacted, it first copies a snapshot.
+func TestRemovedMemberKeepsItsIntentsWhileItCopies(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
+	c.elect()
+	c.history(12, 0)
+	c.powerLoss()
+	c.begin()
+	c.reach("a base everywhere", c.copied)
+	c.elect()
+	lead := c.leader()
+	id := lead%3 + 1
+	c.crash(id, true)
+	require.NoError(t, c.boot(id))
+	c.reach("a base again", c.copied)
+
+	r, intents := c.replicas[id-1], []Intent{{Generation: 99}}
+	require.True(t, r.View().Joining)
+	c.step(id, Input{Intents: intents})
+	c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: r.cfg.Incarnation, Join: r.dir.Member.ID}})
+	require.True(t, r.View().Copying)
+	c.reach("a third base", c.copied)
+	require.Equal(t, intents, r.Intents())
+}

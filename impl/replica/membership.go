@@ -114,9 +114,6 @@ func (r *Replica) receiveJoin(id uint64) error {
 		return err
 	}
 	next.cfg.Damaged = nil
-	if next.running() {
-		next.purger.Learn(r.purger.Intents()...)
-	}
 	r.replaceWith(next)
 	return nil
 }

@@ -47,10 +47,13 @@ func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerB
 
 // Intents returns the committed purge requests that the replica knows of and has not completed.
 func (r *Replica) Intents() (list []Intent) {
-	if r.running() {
+	switch {
+	case r.running():
 		for _, in := range r.purger.Intents() {
 			list = append(list, Intent(in))
 		}
+	case r.copy != nil:
+		list = append(list, r.copy.intents...)
 	}
 	return list
 }

@@ -31,9 +31,15 @@ func (h purgeHost) Materialize(n op.Number, eff engine.Effect, action observe.Ac
 	return h.r.materialize(n, eff, action)
 }
 
+// learnIntents keeps the intents of a replica that copies its base until it has a purger.
 func (r *Replica) learnIntents(intents []Intent) {
-	for _, in := range intents {
-		r.purger.Learn(design.Intent(in))
+	switch {
+	case r.running():
+		for _, in := range intents {
+			r.purger.Learn(design.Intent(in))
+		}
+	case r.copy != nil:
+		r.copy.intents = append(r.copy.intents, intents...)
 	}
 }
 

@@ -121,6 +121,7 @@ type Replica struct {
 // snapshot install. It keeps the time and the output of the Step call in progress.
 func (r *Replica) replaceWith(next *Replica) {
 	next.now, next.out = r.now, r.out
+	next.learnIntents(r.Intents()) // the metadata plane sends each only once
 	*r = *next
 }
 

@@ -403,7 +403,6 @@ func (r *Replica) install(m *transfer.Manifest) error {
 		return fmt.Errorf("open the installed snapshot of op %d: %w", m.Point.Applied, err)
 	}
 	next.report.Suspect, next.cfg.Sink, next.upkeep.oldDirs = r.report.Suspect, r.cfg.Sink, true
-	next.purger.Learn(r.purger.Intents()...)
 	next.skipping.safe = r.skipping.safe
 	r.replaceWith(next)
 	r.emit(observe.Event{Action: "CommitInstall", Op: m.Point.Applied, Term: m.Term, Last: held, Key: r.dir.Member.DataDir})
