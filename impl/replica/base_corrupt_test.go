@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -102,4 +103,46 @@ func TestBaseThatEndsEarlyIsCopiedAgain(t *testing.T) {
 	x.copyAll()
 	require.NoError(t, x.err)
 	require.Equal(t, x.View().Base, x.lineage.base.Last())
+}
+
+// A lone replica copies a corrupt base again if the previous incarnation's directory still exists. Otherwise it has
+// the only copy, so it names the damage and changes nothing.
+func TestLoneReplicaWithACorruptBase(t *testing.T) {
+	for _, hasSource := range []bool{true, false} {
+		c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
+		c.elect()
+		for range 8 {
+			c.append("a")
+		}
+		acked, previous := c.records(), c.cfg.Dir
+		require.NoError(t, c.replicas[0].jr.Sync())
+		c.powerLoss()
+		c.begin()
+		c.reach("a base", c.copied)
+		c.elect()
+		c.crash(1, false)
+		fs := c.disks[0].FS()
+		require.NoError(t, c.disks[0].Rot("p0-i2/base-log/00000001.log", 130, 1))
+
+		if hasSource {
+			require.NoError(t, c.boot(1))
+			c.reach("a base again", c.copied)
+			c.begin()
+			c.reach("the next base", c.copied)
+			c.elect()
+			require.Equal(t, acked, c.records())
+			continue
+		}
+		require.NoError(t, datadir.RemoveAll(fs, previous))
+		before, err := fs.List("p0-i2")
+		require.NoError(t, err)
+		for range 2 {
+			err := c.boot(1)
+			require.ErrorIs(t, err, corrupt.ErrCorrupt)
+			require.ErrorContains(t, err, "p0-i2/base-log")
+		}
+		after, err := fs.List("p0-i2")
+		require.NoError(t, err)
+		require.Equal(t, before, after)
+	}
 }

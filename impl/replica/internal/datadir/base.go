@@ -91,17 +91,27 @@ func (d *Dir) BeginBaseLog(n op.Number, term uint64) error {
 	return journal.Begin(d.FS, d.baseLogPath(), d.Identity, n, term, raftlog.State{Term: term, Commit: n})
 }
 
+// VerifyBase reads the whole copy of the previous incarnation's log, and returns its first op, or 0 if it is not complete.
+func (d *Dir) VerifyBase() (first op.Number, err error) {
+	spans, complete, err := d.ReadBase()
+	if err != nil || !complete {
+		return 0, err
+	}
+	jr, err := d.OpenBaseLog(spans)
+	if err != nil {
+		return 0, err
+	}
+	return jr.First(), jr.Close()
+}
+
 // CheckBase reports whether the local copy of the previous incarnation's log is enough to rebuild
 // the state from which this incarnation started. A replica needs that when it discards its data and
 // rejoins. A compacted copy is not enough, because its snapshot was discarded with the data.
 // CheckBase removes a corrupt copy, so that it is fetched again.
 func (d *Dir) CheckBase() (sufficient bool, err error) {
-	spans, complete, err := d.ReadBase()
-	if err == nil && complete {
-		var jr *journal.Journal
-		if jr, err = d.OpenBaseLog(spans); err == nil {
-			return jr.First() == journal.Bootstrap+1, jr.Close()
-		}
+	first, err := d.VerifyBase()
+	if err == nil && first > 0 {
+		return first == journal.Bootstrap+1, nil
 	}
 	if IOError(err) != nil {
 		return false, err
