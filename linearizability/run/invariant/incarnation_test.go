@@ -135,7 +135,7 @@ func TestStateThatWasCopiedUnheard(t *testing.T) {
 // applies a purge that the old incarnation had not committed. The checker lets the second restart
 // continue from that replica's state, but rejects a state that no replica produced.
 func TestStateOfAnIncarnationNobodyLivedIn(t *testing.T) {
-	begin := func(boundary op.Number) *Checker {
+	begin := func(boundary op.Number, reported int) *Checker {
 		c := watched(story())
 		boots := func(i op.Incarnation, applied op.Number, g op.Generation, b op.Number) {
 			c.Observe(observe.Event{Action: "CopyState", Replica: 2, Incarnation: i, Op: applied, Applied: applied, Generation: g})
@@ -149,7 +149,7 @@ func TestStateOfAnIncarnationNobodyLivedIn(t *testing.T) {
 			{Action: "PurgeBegin", Op: 7, Generation: 3, End: 1},
 			{Action: "PurgeSwitch", Op: 7, Generation: 3, End: 1},
 			{Action: "PurgeComplete", Op: 7, Generation: 3},
-		} {
+		}[:reported] {
 			e.Replica, e.Incarnation = 2, 2
 			c.Observe(e)
 		}
@@ -157,6 +157,8 @@ func TestStateOfAnIncarnationNobodyLivedIn(t *testing.T) {
 		boots(3, 7, 3, boundary)
 		return c
 	}
-	require.Empty(t, begin(7).Violations())
-	require.NotEmpty(t, begin(5).Violations(), "no purge was there")
+	require.Empty(t, begin(7, 4).Violations())
+	require.Empty(t, begin(7, 2).Violations(), "opening the log has completed the purge")
+	require.NotEmpty(t, begin(5, 4).Violations(), "no purge was there")
+	require.NotEmpty(t, begin(7, 0).Violations(), "nobody has committed that purge")
 }

@@ -62,13 +62,17 @@ func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	c.adoptState(p, r, e)
 }
 
-// reached reports whether some replica had state s after op n. A purge that a boot has completed is
-// known only by its boundary.
+// reached reports whether some replica had state s after op n. Opening a log completes a purge without
+// an event, so such a purge is known only by its request.
 func (p *reference) reached(n op.Number, s state) bool {
-	if int(n) < len(p.ops) && p.ops[n].did.kind != "" {
-		return p.ops[n].after == s
+	if int(n) >= len(p.ops) {
+		return false
 	}
-	return s.gen > 0 && p.boundary(s.gen) == n && s == state{gen: s.gen}
+	f := &p.ops[n]
+	if f.did.kind != "" {
+		return f.after == s
+	}
+	return f.asked.kind == "purge" && s == state{gen: f.asked.gen}
 }
 
 // booting checks the state of a restarting replica in one special case. After a partition loses
