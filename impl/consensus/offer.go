@@ -139,6 +139,17 @@ func (n *Node) holds(o Offer) bool {
 	return err == nil && term == o.Term
 }
 
+// AcknowledgeCommitted tells the leader of the committed ops that this member holds beyond the commit index of a heartbeat.
+// That index is at most the last op that the leader knows this member to have.
+func (n *Node) AcknowledgeCommitted(heartbeat *raftpb.Message) {
+	if heartbeat.GetCommit() >= uint64(n.hard.Commit) || !n.steady(heartbeat) || heartbeat.GetTerm() != n.term {
+		return
+	}
+	// Raft answers an append that begins below its commit index with that index.
+	empty := &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: heartbeat.From, To: heartbeat.To, Term: heartbeat.Term}
+	_ = n.Step(empty) // the heartbeat itself is refused for the same reason
+}
+
 func named(c *raftpb.ConfState, id uint64) bool {
 	return slices.Contains(c.GetVoters(), id) || slices.Contains(c.GetLearners(), id) || slices.Contains(c.GetVotersOutgoing(), id)
 }

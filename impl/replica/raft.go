@@ -50,6 +50,10 @@ func (r *Replica) receiveRaft(m *Message) {
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetSnapshot().GetMetadata().GetIndex()))
 	case raftpb.MsgHeartbeat:
 		r.skipping.learn(entryID{m.Raft.GetIndex(), m.Raft.GetLogTerm()})
+		// The leader may withhold appends that a snapshot has brought meanwhile, and then gets no other acknowledgement.
+		if r.space.reportsFull() {
+			r.node.AcknowledgeCommitted(m.Raft)
+		}
 	}
 	// A message that raft rejects, from an unknown sender for example, is not an error of
 	// this replica.

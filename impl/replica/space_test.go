@@ -117,3 +117,23 @@ func TestSnapshotThatDoesNotFitIsNotFetched(t *testing.T) {
 	c.passTicks(2 * idleTicks)
 	require.EqualValues(t, 60, c.replicas[small-1].View().Facts.End)
 }
+
+// Another program keeps the follower's disk full, so the leader withholds an append that a later snapshot includes.
+func TestLeaderLearnsOfASnapshotThatAFullFollowerAskedFor(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { promptly(Advance)(cfg); cfg.CheckpointOps = 4 })
+	c.elect()
+	leader := c.replicas[c.leader()-1]
+	small := c.leader()%3 + 1
+	c.replicas[small-1].cfg.Space = func() Space { return Space{Spare: -1, Reserve: 20_000} }
+	c.passTicks(5)
+	require.Equal(t, op.OK, c.append("a").Code)
+	for range 8 {
+		require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Register}).Code)
+	}
+	c.passTicks(2 * longTicks)
+	require.Contains(t, c.actions(small), "CommitInstall")
+
+	require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Register}).Code)
+	c.passTicks(100)
+	require.Equal(t, leader.applied, c.replicas[small-1].applied)
+}
