@@ -2,12 +2,14 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"path"
 	"slices"
 
 	"purgelab/impl/host"
 	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
@@ -42,7 +44,21 @@ func (f *Faults) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
 	}
 	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
 	m.members[h].evidence.loseData()
+	if m.store != nil {
+		m.store.lostLog = true
+	}
 	f.Effects.Rotten++
 	f.Effects.RottenMessages++
+	return true
+}
+
+// restartIfFenced restarts a process, as an operator would, if a commit from before the loss of a log has taken over the
+// new one. The replica rightly stops, because it cannot tell that the other writer is dead. It reports whether it did.
+func (c *Cluster) restartIfFenced(m *machine, err error) bool {
+	if m.store == nil || !m.store.lostLog || !errors.Is(err, engine.ErrFenced) {
+		return false
+	}
+	c.down(m, false)
+	c.schedule(diskRestart, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 	return true
 }

@@ -42,6 +42,7 @@ type machineStore struct {
 	rand        *rand.Rand
 	outageUntil int64
 	slowed      func() // the callback of SlowStore, or nil
+	lostLog     bool   // a fault has removed a log, whose versions then restart
 }
 
 // storeOf returns the database that holds a machine's messages, or nil if the machine has none.
