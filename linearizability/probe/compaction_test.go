@@ -112,7 +112,7 @@ func TestKafkaReplicaMissesWhatTheCleanerRemoves(t *testing.T) {
 func TestKafkaIsSearchedForWhatCompactionForgets(t *testing.T) {
 	suite.Nightly(t)
 	suite.E2E(t, "kafka:3")
-	x := &Exhaustive{Options: Defaults("kafka"), TimeLimit: 4 * time.Minute}
+	x := &Exhaustive{Options: Defaults("kafka"), TimeLimit: 3 * time.Minute}
 	x.Out, x.Nodes, x.Settings, x.ShrinkTimeout = t.TempDir(), 3, map[string]string{"cleanup": "compact"}, DefaultShrinkTimeout
 	reports := map[broker.Class]string{}
 	for _, g := range explore(t, x).Groups {
