@@ -114,7 +114,7 @@ func TestExploredRegressions(t *testing.T) {
 			}},
 		},
 		"a consumer resumes at a bookmark that its reset-record leader got in a snapshot": {
-			Seed: 11208, Partitions: 2, Design: "reset-record", Ops: 100, Faults: "aimed", CompactOps: 4,
+			Seed: 46, Partitions: 2, Design: "reset-record", Ops: 100, Faults: "aimed", CompactOps: 4,
 			Tune: "async-fsync=1,preallocate=1,fsync-ms=20,election-ticks=10,bookmark-weight=3,keys=2,prompt-removal=1,full-disks=30," +
 				"plane-heartbeat=3,purge-retries=20,read-back=1,lossy-fsync=1,agreed-floors=1",
 		},
