@@ -5,6 +5,8 @@ import "strings"
 const (
 	noSample = "no sample trace depends on it"
 	notDrawn = "no sampled behaviour depends on it"
+
+	onlyExcusesMore = "dropping it only excuses more, and each mutant's counterexample lacks the other condition too"
 )
 
 // listed holds the mutations of the TLA+ specification that are known to survive all tests, each with
@@ -13,6 +15,9 @@ var listed = []struct{ module, name, text, why string }{
 	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
 	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},
 	{"Space", "Durable", "m <= ckpt.applied", "dropping it only weakens the properties, and no mutant relies on a message that is not checkpointed"},
+	{"SpaceGroup", "Install", "Serves(p)", "without it, an install reaches no further state, because it could have preceded the stop"},
+	{"SpaceGroup", "InDoubt", "Own(Asked)[n]", onlyExcusesMore},
+	{"SpaceGroup", "InDoubt", "IsMajority(", onlyExcusesMore},
 	{"TransferResetGroup", "CommitInstall", "rep[r].up", "a replica would install the same snapshot after it restarts"},
 	{"TransferResetGroup", "CommitInstall", "pull[r] # NoOffer", "NoOffer has op 0, so it is never newer than the replica"},
 	{"TransferResetGroup", "CommitInstall", "n = pull[r].n", "neither the model nor a sample trace installs any other op"},
