@@ -50,6 +50,9 @@ func (c *Cluster) Obstacle() *Obstacle {
 			if c.Missing(id, p) || c.machines[id].left {
 				continue
 			}
+			if c.machines[id].members[p].Replica == nil {
+				return obstacle("replica-stopped", id, p, "replica %d of partition %d has stopped%s", id, p, describeError(c.machines[id].stoppedBy))
+			}
 			v := c.machines[id].members[p].Replica.View()
 			f := v.Facts
 			switch {

@@ -122,6 +122,7 @@ func TestExploredRegressions(t *testing.T) {
 			Seed: 978, Explore: true, Faults: "rare", Replicas: 3, Tune: "stores=1", CompactOps: 6,
 		},
 		"a commit of a dead process takes over a log that was lost and created again": {Seed: 3029602, Explore: true},
+		"a replica is stopped when a pause in a rush ends":                            {Seed: 3103581, Explore: true},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,
