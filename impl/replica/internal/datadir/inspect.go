@@ -187,6 +187,10 @@ func (d *Dir) BestLog() (best FoundLog, err error) {
 			best.Evidence, best.DataDir = e, candidate
 		}
 	}
+	// Another directory may be an unfinished install, which lacks ops that the machine has acknowledged in the unusable one.
+	if unusable != nil && !d.Alone {
+		best.Evidence.Intact = false
+	}
 	if !best.Evidence.Intact {
 		best.Unusable = unusable
 	}
