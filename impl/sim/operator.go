@@ -90,10 +90,19 @@ func (o *operator) sealAfterRecovery(e *observe.Event) {
 	o.seals++
 	o.After(o.rand.Int64N(maxSealDelay), func() {
 		l, i := &o.shards.lines[h], o.shards.list[h].incarnation
-		if !o.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(o.Live(), h) {
+		if !o.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(o.Live(), h) && !o.lacksOpsForRoom(h) {
 			l.sealed = i
 			o.admin.send(&meta.Request{Kind: meta.SealPartition, Partition: o.shards.planeID(h), Incarnation: i})
 		}
+	})
+}
+
+// lacksOpsForRoom reports whether a full replica of partition h has skipped ops or discarded messages. Its log may then not
+// count, so a seal while another replica recovers would need an operator to force the next incarnation.
+func (o *operator) lacksOpsForRoom(h int) bool {
+	return slices.ContainsFunc(o.machines[1:], func(m machine) bool {
+		r := m.members[h].Replica
+		return r != nil && (r.View().Skips || r.View().Discarded)
 	})
 }
 
