@@ -275,3 +275,11 @@ func TestFloorsMustAgreeWithoutFaults(t *testing.T) {
 	requirePass(t, s)
 	requireCaught(t, s, resetsWithNextAppend, "floors-differ")
 }
+
+// A purged message of unknown outcome returns in the next generation, so the checker finds a gap before the floors differ.
+func TestCauseExplainsAnEarlierGapThatDependsOnIt(t *testing.T) {
+	r, err := Run(t.Context(), Settings{Seed: 3109152, Explore: true})
+	require.NoError(t, err)
+	require.Contains(t, r.Violated(), "Linearizable")
+	require.True(t, r.Expected())
+}

@@ -26,11 +26,12 @@ type doubt struct {
 
 // Undisputed returns the history of one partition without the replies that the documented causes put in doubt. A
 // violation of linearizability is expected only if that history is linearizable. cause names the cause that is nearest
-// to a violation at the given time in milliseconds. It is "" if nothing was in doubt by then.
+// to a violation at the given time in milliseconds, or is "" if nothing is in doubt. That cause may come later: a reply in
+// doubt can misplace an earlier write of unknown outcome.
 func (c *Checker) Undisputed(ops []operation.Op, at int64) (rest []operation.Op, cause string) {
 	rest, end := slices.Clone(ops), int64(-1)
 	for _, d := range c.doubts(ops[0].Partition) {
-		if d.begin <= at && end < at {
+		if cause == "" || d.begin <= at && end < at {
 			cause, end = d.cause.Name, d.end
 		}
 		kept := rest[:0]
