@@ -269,6 +269,15 @@ func (r *Replica) lacksRoom(req *op.Request) bool {
 	return true
 }
 
+// releasedUpTo returns the last op that a full follower gets although appends precede it. In a partition that has stayed
+// empty since its last deletion, those had no effect, and no further deletion would release them.
+func (r *Replica) releasedUpTo() op.Number {
+	if f, m := r.eng.Facts(), &r.removal; f.Start == f.End && m.released == m.deletion {
+		return r.applied
+	}
+	return r.removal.released
+}
+
 // withholds reports whether the leader drops raft message m because it carries appends and the
 // receiver's disk is full.
 func (r *Replica) withholds(m *raftpb.Message) bool {
@@ -276,8 +285,8 @@ func (r *Replica) withholds(m *raftpb.Message) bool {
 	if f == nil || !f.full || r.mustSendAppends() {
 		return false
 	}
-	entries := m.GetEntries()
-	for len(entries) > 0 && r.lineage.opOf(op.Number(entries[0].GetIndex())) <= r.removal.released {
+	entries, released := m.GetEntries(), r.releasedUpTo()
+	for len(entries) > 0 && r.lineage.opOf(op.Number(entries[0].GetIndex())) <= released {
 		entries = entries[1:]
 	}
 	if !slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return isAppend(requestOf(e)) }) {

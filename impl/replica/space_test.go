@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -136,4 +137,22 @@ func TestLeaderLearnsOfASnapshotThatAFullFollowerAskedFor(t *testing.T) {
 	require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Register}).Code)
 	c.passTicks(100)
 	require.Equal(t, leader.applied, c.replicas[small-1].applied)
+}
+
+// The partition stays empty, so no removal deletes anything. The follower takes a short append into its reserve, and
+// gets a snapshot in place of a long one.
+func TestFullFollowerPassesAnAppendWithoutEffect(t *testing.T) {
+	for _, bytes := range []int{1, 30_000} {
+		c := newClusterOf(t, 3, promptly(Advance))
+		c.elect()
+		leader := c.replicas[c.leader()-1]
+		small := c.replicas[c.leader()%3]
+		small.cfg.Space = func() Space { return Space{Spare: -1, Reserve: 20_000} }
+		c.passTicks(5)
+		stale := &op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(strings.Repeat("a", bytes))}, Session: 99, Sequence: 1}
+		require.Equal(t, op.SessionExpired, c.do(stale).Code)
+		c.purgeFirst()
+		c.passTicks(2 * longTicks)
+		require.Equal(t, leader.applied, small.applied, bytes)
+	}
 }

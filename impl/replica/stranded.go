@@ -56,18 +56,25 @@ func (r *Replica) handOver() {
 	}
 }
 
-// refreshOffer makes sure that a stranded follower is offered a snapshot that is recent enough. It may have skipped ops that
-// no checkpoint covers yet.
+// refreshOffer makes sure that a full follower is soon offered a snapshot that is recent enough. That must cover the ops
+// that a stranded one has skipped, and the next op of any other.
 func (r *Replica) refreshOffer(member uint64) {
 	f, u := r.space.follower(member), &r.upkeep
-	if f == nil || !f.stranded {
+	if f == nil || !f.full {
 		return
 	}
-	if match, _ := r.node.Match(member); u.durable < min(r.applied, r.lineage.opOf(match)) && u.checkpoint == nil {
+	match, _ := r.node.Match(member)
+	needed := r.lineage.opOf(match)
+	if !f.stranded {
+		needed++
+	}
+	if u.durable < min(r.applied, needed) && u.checkpoint == nil {
 		u.opsSinceCheckpoint = max(u.opsSinceCheckpoint, r.cfg.CheckpointOps)
 	}
-	if s := r.offers.sender; s != nil && s.Holds(member) && s.Manifest(member).Point.Applied < u.durable {
-		s.Drop(member)
+	if s := r.offers.sender; s != nil && s.Holds(member) {
+		if offered := s.Manifest(member).Point.Applied; offered < u.durable && (f.stranded || offered < needed) {
+			s.Drop(member)
+		}
 	}
 }
 
