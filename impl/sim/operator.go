@@ -101,8 +101,8 @@ func (o *operator) sealAfterRecovery(e *observe.Event) {
 // count, so a seal while another replica recovers would need an operator to force the next incarnation.
 func (o *operator) lacksOpsForRoom(h int) bool {
 	return slices.ContainsFunc(o.machines[1:], func(m machine) bool {
-		r := m.members[h].Replica
-		return r != nil && (r.View().Skips || r.View().Discarded)
+		s := &m.members[h]
+		return s.evidence.discarded || s.Replica != nil && s.Replica.View().Skips
 	})
 }
 
