@@ -124,6 +124,7 @@ func TestExploredRegressions(t *testing.T) {
 		"a commit of a dead process takes over a log that was lost and created again": {Seed: 3029602, Explore: true},
 		"the power fails while a stranded replica copies its journal to a snapshot":   {Seed: 3118070, Explore: true},
 		"a replica has skipped ops when another one rejoins":                          {Seed: 3109360, Explore: true},
+		"a disk error interrupts the search for a lone replica's corruption":          {Seed: 3159104, Explore: true},
 		"a replica is down after a discard when another one rejoins":                  {Seed: 3154684, Explore: true},
 		"a replica is stopped when a pause in a rush ends":                            {Seed: 3103581, Explore: true},
 		"a transfer of leadership fails during joint consensus": {
