@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/framed"
 	"purgelab/impl/storage/journal"
@@ -58,8 +59,8 @@ type fetch struct {
 
 // takeOffer begins to fetch a snapshot if raft has just received an offer.
 func (m *Machine) takeOffer() {
-	if o, ok := m.node.Offered(); ok && (m.fetch == nil || m.fetch.from != machineOf(o.From)) {
-		m.fetch = &fetch{from: machineOf(o.From)}
+	if o, ok := m.node.Offered(); ok && (m.fetch == nil || m.fetch.from != memberid.Machine(o.From)) {
+		m.fetch = &fetch{from: memberid.Machine(o.From)}
 		m.requestChunk()
 	}
 }
@@ -80,7 +81,7 @@ func (m *Machine) tickFetch() {
 		return
 	}
 	f.silent++
-	if machineOf(m.node.Status().Leader) != f.from {
+	if memberid.Machine(m.node.Status().Leader) != f.from {
 		m.fetch = nil // the next leader makes its own offer
 	} else if f.silent >= fetchTicks {
 		m.requestChunk()

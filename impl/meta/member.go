@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/storage/record"
@@ -41,10 +42,6 @@ import (
 // Until the replica is a voter its state may be arbitrarily stale, so its machine must not
 // conclude from it which partitions exist; see Joining.
 type memberID = uint64
-
-// machineOf returns the number of the machine on which the Raft member with this ID runs. That
-// number is the ID's low byte, and a machine's original Raft ID equals it.
-func machineOf(id memberID) int { return int(id & 0xff) }
 
 // rootDataDir is the data directory that a metadata replica uses under its original Raft ID:
 // Config.Dir itself.
@@ -147,7 +144,7 @@ func suspicious(err error) bool {
 func (c *Config) renounce() error {
 	was := c.member.ID
 	for c.member.ID == was {
-		c.member.ID = memberID(c.Rand.Uint32()>>8)<<8 | memberID(c.ID)
+		c.member.ID = memberid.Draw(c.Rand, c.ID)
 	}
 	c.member.DataDir, c.member.Joining = fmt.Sprintf("m%x", c.member.ID), true
 	if err := c.makeDataDir(); err != nil {
@@ -222,7 +219,7 @@ func (m *Machine) join() {
 // machine asks to join the group. If it is this replica's own, the leader has refused it as a
 // removed ID, and the replica reopens under a new one.
 func (m *Machine) takeJoin(id memberID) error {
-	if machineOf(id) != m.cfg.ID {
+	if memberid.Machine(id) != m.cfg.ID {
 		m.admit(id)
 		return nil
 	}
@@ -251,7 +248,7 @@ func (m *Machine) admit(id memberID) {
 		return
 	}
 	if slices.Contains(now.Gone, id) {
-		m.out.Messages = append(m.out.Messages, Message{From: m.cfg.ID, To: machineOf(id), Join: id})
+		m.out.Messages = append(m.out.Messages, Message{From: m.cfg.ID, To: memberid.Machine(id), Join: id})
 		return
 	}
 	if now.Joint() || now.Voter(id) {
@@ -267,7 +264,7 @@ func (m *Machine) admit(id memberID) {
 	for _, list := range [][]uint64{now.Voters, now.Learners} {
 		for _, x := range list {
 			// Remove the machine's old IDs, but keep its old voter until the new member becomes one.
-			if machineOf(x) == machineOf(id) && x != id && !(c.Learner && now.Voter(x)) {
+			if memberid.Machine(x) == memberid.Machine(id) && x != id && !(c.Learner && now.Voter(x)) {
 				c.Remove = append(c.Remove, x)
 			}
 		}

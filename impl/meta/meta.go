@@ -40,6 +40,7 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/defect"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs"
@@ -357,7 +358,7 @@ func (m *Machine) done() error {
 
 func (m *Machine) send(ms []*raftpb.Message) {
 	for _, r := range ms {
-		m.out.Messages = append(m.out.Messages, Message{From: m.cfg.ID, To: machineOf(r.GetTo()), Raft: r})
+		m.out.Messages = append(m.out.Messages, Message{From: m.cfg.ID, To: memberid.Machine(r.GetTo()), Raft: r})
 	}
 }
 
@@ -430,7 +431,7 @@ func (m *Machine) followRole() {
 }
 
 func (m *Machine) answer(token uint64, r Reply, n op.Number) {
-	m.out.Answers = append(m.out.Answers, Answer{Token: token, Reply: r, Leader: machineOf(m.node.Status().Leader), Op: n})
+	m.out.Answers = append(m.out.Answers, Answer{Token: token, Reply: r, Leader: memberid.Machine(m.node.Status().Leader), Op: n})
 }
 
 // State returns the state as of the last applied op. The caller must not modify it, or keep it
@@ -450,7 +451,7 @@ type View struct {
 // View returns a summary of the replica's current state.
 func (m *Machine) View() View {
 	st := m.node.Status()
-	return View{Role: st.Role, Term: st.Term, Applied: m.applied, Last: m.jr.Last(), Committed: st.Commit, Pending: m.pending, Leader: machineOf(st.Leader)}
+	return View{Role: st.Role, Term: st.Term, Applied: m.applied, Last: m.jr.Last(), Committed: st.Commit, Pending: m.pending, Leader: memberid.Machine(st.Leader)}
 }
 
 // Vote returns the term and the vote that the journal holds. The vote is a member ID, or 0.

@@ -3,6 +3,7 @@ package meta
 import (
 	"slices"
 
+	"purgelab/impl/internal/memberid"
 	"purgelab/model/op"
 )
 
@@ -65,7 +66,7 @@ func (m *Machine) tell() {
 		}
 		if m.leading {
 			m.ask(r)
-		} else if to := machineOf(m.node.Status().Leader); to != 0 {
+		} else if to := memberid.Machine(m.node.Status().Leader); to != 0 {
 			m.out.Messages = append(m.out.Messages, Message{From: m.cfg.ID, To: to, Report: r})
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
@@ -108,7 +108,7 @@ func TestCatchingUpIsGivenUp(t *testing.T) {
 		for len(lead.offers.catchingUp) == k {
 			c.busy(1, 1)
 		}
-		c.crash(datadir.MachineOf(lead.offers.catchingUp[k].member), false)
+		c.crash(memberid.Machine(lead.offers.catchingUp[k].member), false)
 	}
 	has := min(lead.offers.catchingUp[0].has, lead.offers.catchingUp[1].has)
 	c.busy(idleTicks-20, 1)

@@ -3,7 +3,7 @@ package replica
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 	"purgelab/model/op"
 )
 
@@ -84,7 +84,7 @@ func (r *Replica) giveWay(successor uint64) {
 	r.node.GiveWay()
 	r.sendRaft(r.node.Announcements())
 	if successor != 0 { // it campaigns at once; Raft's own transfer would wait until it has the whole log
-		r.send(datadir.MachineOf(successor), Message{Raft: &raftpb.Message{
+		r.send(memberid.Machine(successor), Message{Raft: &raftpb.Message{
 			Type: raftpb.MsgTimeoutNow.Enum(), From: new(r.dir.Member.ID), To: &successor, Term: &term,
 		}})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/record"
@@ -50,7 +51,7 @@ func (c *cluster) rejoined() bool {
 func voters(r *Replica) []int {
 	var out []int
 	for _, id := range r.node.Members().Voters {
-		out = append(out, datadir.MachineOf(id))
+		out = append(out, memberid.Machine(id))
 	}
 	return out
 }
@@ -80,7 +81,7 @@ func TestPowerLossRejoins(t *testing.T) {
 			require.True(t, r.View().Joining)
 			require.ErrorContains(t, r.Report().Suspect, "suspect:")
 			require.NotEqual(t, before, r.View().Member)
-			require.Equal(t, id, datadir.MachineOf(r.View().Member))
+			require.Equal(t, id, memberid.Machine(r.View().Member))
 			c.reach("rejoined", c.rejoined)
 			for _, r := range c.replicas {
 				now := r.node.Members()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/purge"
 	"purgelab/model/op"
 )
@@ -50,7 +50,7 @@ func TestUnmatchedBoundary(t *testing.T) {
 			require.Equal(t, at, u.Marker.Boundary)
 			require.Equal(t, map[op.Generation]string{3: "append", 4: fmt.Sprintf("a checkpoint of op %d", at)}[g], u.Got)
 			require.True(t, r.View().Joining)
-			require.Equal(t, id, datadir.MachineOf(r.dir.Member.ID))
+			require.Equal(t, id, memberid.Machine(r.dir.Member.ID))
 			require.NotEqual(t, uint64(id), r.dir.Member.ID)
 			c.reach("rejoined", c.whole)
 			require.Equal(t, compacted, c.count(id, "CommitInstall", "") > 0)

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
@@ -90,7 +90,7 @@ func (r *Replica) joinGroup() {
 // receiveJoin handles a request to join the Raft group. That is either another machine's request,
 // or this replica's own, which the leader sends back to refuse it.
 func (r *Replica) receiveJoin(id uint64) error {
-	if datadir.MachineOf(id) != r.cfg.ID {
+	if memberid.Machine(id) != r.cfg.ID {
 		r.admitMember(id)
 		return nil
 	}
@@ -126,7 +126,7 @@ func (r *Replica) admitMember(id uint64) {
 	if !r.readyToLead() {
 		return
 	}
-	machine := datadir.MachineOf(id)
+	machine := memberid.Machine(id)
 	if slices.Contains(now.Gone, id) {
 		r.send(machine, Message{Join: id})
 		return
@@ -142,7 +142,7 @@ func (r *Replica) admitMember(id uint64) {
 	}
 	for _, old := range slices.Concat(now.Voters, now.Learners) {
 		// The machine's old voter stays until the new member becomes one.
-		if datadir.MachineOf(old) == machine && old != id && !(c.Learner && now.Voter(old)) {
+		if memberid.Machine(old) == machine && old != id && !(c.Learner && now.Voter(old)) {
 			c.Remove = append(c.Remove, old)
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
@@ -77,7 +77,7 @@ func (r *Replica) sendRaft(ms []*raftpb.Message) {
 			m.Vote = new(uint64(diskFullMark))
 		}
 		if !r.withholds(m) {
-			r.send(datadir.MachineOf(m.GetTo()), Message{Raft: m})
+			r.send(memberid.Machine(m.GetTo()), Message{Raft: m})
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/record"
 	"purgelab/impl/storage/segment"
@@ -80,7 +80,7 @@ func (r *Replica) requestMissing() {
 		}
 	}
 	f.tries++
-	r.sendFetchRequest(datadir.MachineOf(f.from), q)
+	r.sendFetchRequest(memberid.Machine(f.from), q)
 }
 
 // requestNext requests the next window of snapshot chunks if all those requested so far have
@@ -267,7 +267,7 @@ func (r *Replica) beginPull(m *transfer.Manifest) error {
 		return err
 	}
 	r.fetch.pull = p
-	kind, peer := "begun", datadir.MachineOf(r.fetch.from)
+	kind, peer := "begun", memberid.Machine(r.fetch.from)
 	if resume && p.Left() < m.Bytes()-segment.FirstByte {
 		kind = "resumed"
 	}
@@ -410,6 +410,6 @@ func (r *Replica) install(m *transfer.Manifest) error {
 		e.Time = r.now
 		r.cfg.Sink.Observe(e)
 	}
-	r.sendTransfer(datadir.MachineOf(f.from), &transfer.Message{Drop: &transfer.Drop{Offer: m.ID()}})
+	r.sendTransfer(memberid.Machine(f.from), &transfer.Message{Drop: &transfer.Drop{Offer: m.ID()}})
 	return nil
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
@@ -158,7 +158,7 @@ func (r *Replica) sendChunk() error {
 	if m != nil {
 		r.node.Fetching(to)
 		r.givingWay.blocked = 0 // the next op may only be waiting for this transfer
-		r.sendTransfer(datadir.MachineOf(to), m)
+		r.sendTransfer(memberid.Machine(to), m)
 	}
 	return nil
 }

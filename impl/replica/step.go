@@ -4,7 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
@@ -219,6 +219,6 @@ func (r *Replica) refuse(token uint64, code op.Code) {
 }
 
 func (r *Replica) sendAnswer(a Answer) {
-	a.Leader = datadir.MachineOf(r.node.Status().Leader)
+	a.Leader = memberid.Machine(r.node.Status().Leader)
 	r.out.Answers = append(r.out.Answers, a)
 }

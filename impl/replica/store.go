@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
@@ -129,7 +129,7 @@ func (r *Replica) callFinished(c *engine.Call) error {
 		r.store.unsent = slices.DeleteFunc(r.store.unsent, func(a unsentAnswer) bool { return r.tryAnswer(&a, status) })
 		r.checkServing()
 		if f := r.fetch; f != nil && f.pull != nil {
-			r.requestNext(datadir.MachineOf(f.from))
+			r.requestNext(memberid.Machine(f.from))
 		}
 	case r.copy.pull != nil && r.copy.pullFrom != 0:
 		if q := r.copy.pull.Ask(false); q != nil {

@@ -2,7 +2,7 @@ package replica
 
 import (
 	"purgelab/impl/consensus"
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
@@ -79,7 +79,7 @@ func (r *Replica) View() View {
 	v.Home, v.Base = r.dir.Member.DataDir, r.lineage.baseLast()
 	v.Role, v.Term, v.Committed, v.Last = st.Role, st.Term, r.lineage.opOf(st.Commit), r.lastOp()
 	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
-	v.Leader, v.LeaderCommitted = datadir.MachineOf(st.Leader), r.lineage.opOf(max(st.Commit, r.raft.announced))
+	v.Leader, v.LeaderCommitted = memberid.Machine(st.Leader), r.lineage.opOf(max(st.Commit, r.raft.announced))
 	v.Offers, _ = r.offers.lowest()
 	v.Staging, v.JournalFile = r.dir.Staging, r.jr.FirstFile()
 	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {

@@ -3,7 +3,7 @@ package replica
 import (
 	"fmt"
 
-	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/internal/memberid"
 )
 
 // loggedError is an error that did not stop the replica.
@@ -71,7 +71,7 @@ func (r *Replica) consensusWaitsFor() string {
 	case r.raft.leading && st.Commit < r.jr.Last():
 		return fmt.Sprintf("a majority to acknowledge op %d", r.lineage.opOf(st.Commit+1))
 	case !r.raft.leading && st.Commit < max(r.raft.announced, r.jr.Last()):
-		return fmt.Sprintf("replica %d to send or commit op %d", datadir.MachineOf(st.Leader), r.lineage.opOf(st.Commit+1))
+		return fmt.Sprintf("replica %d to send or commit op %d", memberid.Machine(st.Leader), r.lineage.opOf(st.Commit+1))
 	}
 	return ""
 }
@@ -81,9 +81,9 @@ func (r *Replica) fetchWaitsFor() string {
 	case f == nil:
 		return ""
 	case f.pull == nil:
-		return fmt.Sprintf("the manifest of a snapshot from replica %d", datadir.MachineOf(f.from))
+		return fmt.Sprintf("the manifest of a snapshot from replica %d", memberid.Machine(f.from))
 	case f.pull.Left() > 0:
-		return fmt.Sprintf("%d more bytes of a snapshot from replica %d", f.pull.Left(), datadir.MachineOf(f.from))
+		return fmt.Sprintf("%d more bytes of a snapshot from replica %d", f.pull.Left(), memberid.Machine(f.from))
 	default:
 		return fmt.Sprintf("the install of the snapshot of op %d", f.pull.Manifest().Point.Applied)
 	}

@@ -127,6 +127,7 @@ func TestExploredRegressions(t *testing.T) {
 		"a disk error interrupts the search for a lone replica's corruption":          {Seed: 3159104, Explore: true},
 		"a replica is down after a discard when another one rejoins":                  {Seed: 3154684, Explore: true},
 		"a replica is stopped when a pause in a rush ends":                            {Seed: 3103581, Explore: true},
+		"a replaced disk draws an ID whose first bits are those of the live member":   {Seed: 3185609, Explore: true},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/engine"
@@ -112,7 +113,7 @@ func TestLoad(t *testing.T) {
 	writeLog(t, d, d.JournalPath(), 3)
 	require.NoError(t, d.Renounce(d.Rand, Evidence{}, Root))
 	want := d.Member
-	require.Equal(t, 2, MachineOf(want.ID))
+	require.Equal(t, 2, memberid.Machine(want.ID))
 	require.NoError(t, errors.Join(d.Format(), d.Load()))
 	require.Equal(t, want, d.Member, "Format keeps the member")
 

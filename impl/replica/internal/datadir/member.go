@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/record"
 )
 
@@ -18,8 +19,7 @@ import (
 // therefore takes the log of a record of version 1 for a copy.
 type Member struct {
 	_ struct{} `cbor:",toarray"`
-	// ID has the machine's number in its low byte. The ID of a machine's first member
-	// is the machine's number.
+	// ID is the Raft ID, which package memberid describes.
 	ID uint64
 	// DataDir is the name of the active data directory.
 	DataDir string
@@ -35,9 +35,6 @@ type Member struct {
 
 // KeepsCopy reports whether the log in Kept was readable, but must not count towards a majority of intact logs.
 func (m *Member) KeepsCopy() bool { return !m.Evidence.Intact && m.Evidence.Term > 0 }
-
-// MachineOf returns the number of the machine that a member runs on.
-func MachineOf(member uint64) int { return int(member & 0xff) }
 
 // LostError means that the file that stores the replica's Raft ID is missing, so the disk was
 // replaced or wiped.
@@ -139,7 +136,7 @@ func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 		next.Kept, next.Evidence = was.Kept, was.Evidence
 	}
 	for next.ID = was.ID; next.ID == was.ID; {
-		next.ID = uint64(rng.Uint32()>>8)<<8 | uint64(d.Identity.Replica)
+		next.ID = memberid.Draw(rng, int(d.Identity.Replica))
 	}
 	next.DataDir = fmt.Sprintf("m%x", next.ID)
 	d.Member = next
