@@ -40,6 +40,14 @@ func (d *Disk) Unsynced() (changes []Unsynced) {
 	return changes
 }
 
+// Inodes lists the files and directories that the cache shows, and those that a power loss could bring back.
+func (d *Disk) Inodes() (inodes []uint64) {
+	for _, n := range d.reachable() {
+		inodes = append(inodes, n.id)
+	}
+	return inodes
+}
+
 // Shorten reverts the part of an unsynced write from the offset end on, as if that part had never been written.
 // It reports whether it could: the write must be the latest change of its file, and end must lie within it.
 func (d *Disk) Shorten(write Unsynced, end int64) bool {

@@ -77,8 +77,12 @@ func (c Call) Failures() []Failure {
 	return slices.DeleteFunc(Failures(c.Kind), func(f Failure) bool { return c.Kind == Close || f == c.Impossible })
 }
 
-// maxCalls bounds the calls that a Watch keeps, besides the one that it hits, and maxSnapshots those with a Snapshot.
-const maxCalls, maxSnapshots = 2000, 400
+// maxCalls bounds the calls that a Watch keeps, besides the one that it hits.
+const maxCalls = 2000
+
+// MaxSnapshots is the number of consecutive calls for which a user should keep a Snapshot. Each has its own list of the
+// unsynced changes, so their memory grows with the square of their number.
+const MaxSnapshots = 400
 
 // Call is a call to a Disk, whose paths are relative to the mount point, or to a Store.
 type Call struct {
@@ -100,7 +104,7 @@ type Call struct {
 	// Hit is set for the call that a fault has hit.
 	Hit  bool      `json:"hit,omitempty"`
 	Time time.Time `json:"-"`
-	// Before is the disk just before the call, if the trap records. It is nil beyond maxSnapshots calls.
+	// Before is the disk just before the call, if the trap records. It is nil beyond MaxSnapshots calls.
 	Before *Snapshot `json:"-"`
 
 	// number counts the calls of the disk from 1.
@@ -172,12 +176,11 @@ type Watch struct {
 	list *watchList
 	disk *Disk // nil for a store
 	// The list's lock guards the other fields.
-	trap     Trap
-	matched  int
-	calls    []Call
-	latest   time.Time
-	hit      bool
-	snapshot *Snapshot // the latest
+	trap    Trap
+	matched int
+	calls   []Call
+	latest  time.Time
+	hit     bool
 }
 
 // Watch begins to record the disk's calls, until the result is closed.
@@ -218,7 +221,7 @@ func (w *Watch) Close() (calls []Call, after *Snapshot) {
 	}
 	w.list.watches = slices.DeleteFunc(w.list.watches, func(other *Watch) bool { return other == w })
 	if w.trap.Records {
-		after = w.disk.snapshot(w.trap.Omit, w.snapshot)
+		after = w.disk.snapshot(w.trap.Omit)
 	}
 	return slices.Clone(w.calls), after
 }
@@ -320,9 +323,8 @@ func (w *Watch) record(c Call) bool {
 	if c.Hit && w.trap.Hold != nil {
 		w.trap.Hold()
 	}
-	if c.Time = time.Now(); w.trap.Records && len(w.calls) < maxSnapshots {
-		w.snapshot = w.disk.snapshot(w.trap.Omit, w.snapshot)
-		c.Before = w.snapshot
+	if c.Time = time.Now(); w.trap.Records && len(w.calls) < MaxSnapshots {
+		c.Before = w.disk.snapshot(w.trap.Omit)
 	}
 	if w.latest, w.hit = c.Time, w.hit || c.Hit; c.Hit || len(w.calls) < maxCalls {
 		w.calls = append(w.calls, c)

@@ -184,7 +184,7 @@ func (d *Disk) LosePower(state State, r *rand.Rand) (loss *Loss, err error) {
 		return nil, err
 	}
 	d.mu.Lock()
-	before := d.snapshot(nil, nil)
+	before := d.snapshot(nil)
 	o, err := before.named(state)
 	if state.Rule == Unnamed && r.IntN(2) != 0 {
 		o = before.random(r)

@@ -1,9 +1,11 @@
 package powerfs
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -106,4 +108,16 @@ func TestKillSparesTheWriteBackOfAMappedPage(t *testing.T) {
 	files, _, err := d.Snapshot().After(State{Rule: KeepAll})
 	require.NoError(t, err)
 	require.EqualValues(t, 'a', files[len(files)-1].data.Bytes()[0])
+}
+
+// A driver takes a snapshot before each write of a log that rewrites a large segment.
+func TestSnapshotCopiesNoUnsyncedData(t *testing.T) {
+	const unsynced = 16 << 20
+	d := newHost(t).Boot(nil)
+	require.NoError(t, os.WriteFile(filepath.Join(d.Dir(), "f"), bytes.Repeat([]byte("x"), unsynced), 0o600))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	d.Snapshot()
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(unsynced/4))
 }

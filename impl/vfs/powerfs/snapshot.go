@@ -21,26 +21,13 @@ type Snapshot struct {
 }
 
 // snapshot copies the disk, without the directory entries whose names omit accepts. The caller holds its lock.
-func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapshot {
+func (d *Disk) snapshot(omit func(name string) bool) *Snapshot {
 	s := &Snapshot{disk: d.disk.Snapshot(omit), attributes: map[uint64]attributes{}, journal: d.journal, calls: d.calls}
-	keep := func(_ string, inode uint64, _ bool, _ crashfs.Contents) {
+	for _, inode := range s.disk.Inodes() {
 		if a := d.attributes[inode]; a != nil {
 			s.attributes[inode] = *a
 		}
 	}
-	if earlier != nil {
-		for inode := range earlier.attributes {
-			keep("", inode, false, crashfs.Contents{})
-		}
-	} else { // a power loss may bring back what the cache no longer shows
-		durable := s.disk.Snapshot(nil)
-		durable.PowerLossAs(nil)
-		durable.WalkContents(keep)
-		for _, part := range s.disk.Unsynced() {
-			keep("", part.Inode, false, crashfs.Contents{})
-		}
-	}
-	s.disk.WalkContents(keep)
 	return s
 }
 
@@ -49,7 +36,7 @@ func (d *Disk) Snapshot() *Snapshot {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.awaitCloses()
-	return d.snapshot(nil, nil)
+	return d.snapshot(nil)
 }
 
 // Copy returns a snapshot that another goroutine may use.

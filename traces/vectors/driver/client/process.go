@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -90,7 +91,7 @@ type Process struct {
 	redactor Redactor
 	// launch starts the process, unless it is nil.
 	launch func(*exec.Cmd) error
-	// FillingBytes is the room that a reply has for the messages of a filling.
+	// FillingBytes is the room that a view needs for the messages of a filling.
 	FillingBytes int
 
 	// fastestStart is the least time that the adapter has taken to start and answer Hello.
@@ -136,7 +137,7 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 		p.end(0)
 		return adapter.Reply{}, &TimeoutError{request.Do, p.Timeout}
 	case errors.Is(err, bufio.ErrBufferFull):
-		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", (maxReplyBytes+p.FillingBytes)>>20)}
+		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", p.maxLine()>>20)}
 	case err != nil:
 		return adapter.Reply{}, p.end(exitGrace)
 	}
@@ -189,13 +190,19 @@ func (p *Process) exchange(ctx context.Context, request adapter.Request) ([]byte
 	}
 }
 
+// maxLine returns the limit on a reply's length. An adapter may repeat a view's messages beside it.
+func (p *Process) maxLine() int { return maxReplyBytes + 2*p.FillingBytes }
+
 // readLine returns a line that is valid until the next call, or bufio.ErrBufferFull if it is too long.
 func (p *Process) readLine() ([]byte, error) {
 	p.line = p.line[:0]
 	for {
 		part, err := p.replies.ReadSlice('\n')
+		if err == bufio.ErrBufferFull && len(p.line) == 0 { // probably the view of a filling
+			p.line = slices.Grow(p.line, p.FillingBytes+len(part))
+		}
 		p.line = append(p.line, part...)
-		if err != bufio.ErrBufferFull || len(p.line) >= maxReplyBytes+p.FillingBytes {
+		if err != bufio.ErrBufferFull || len(p.line) >= p.maxLine() {
 			return p.line, err
 		}
 	}

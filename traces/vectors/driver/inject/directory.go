@@ -69,7 +69,7 @@ type machine struct {
 // An Observation is what the disk has seen of a request.
 type Observation struct {
 	Calls []CallID
-	// Before holds the disk before each of them, in a survey.
+	// Before holds the disk before each of the first powerfs.MaxSnapshots, in a survey.
 	Before []*powerfs.Snapshot
 	// FirstCall is the disk's number for the first of them. It is 0 for a request that only reads.
 	FirstCall int
@@ -151,7 +151,7 @@ func (d *Directory) Begin(setup Setup) {
 	d.setup = setup
 	d.threads.searching, d.threads.filled = setup.Studies, setup.FilledBytes > 0
 	if process, ok := d.log.(*client.Process); ok {
-		process.FillingBytes = 2 * setup.FilledBytes // an adapter may repeat a view's messages beside it
+		process.FillingBytes = setup.FilledBytes
 	}
 	if d.host.WasMapped() {
 		d.traits.maps.Store(true)

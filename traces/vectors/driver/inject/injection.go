@@ -46,7 +46,7 @@ type injection struct {
 	counts  map[CallID]int
 	hit     CallID
 	hitCall powerfs.Call
-	before  []*powerfs.Snapshot // the disk before each call, in a survey
+	before  []*powerfs.Snapshot // the disk before each of the first calls, in a survey
 
 	begun             atomic.Int64 // the length of calls
 	answered, holding atomic.Bool
@@ -79,7 +79,7 @@ func (in *injection) spares(c powerfs.Call) bool {
 	id.Nth = in.counts[id]
 	in.calls, in.full = append(in.calls, id), append(in.full, c)
 	in.begun.Add(1)
-	if disk := in.upcoming.Load(); disk != nil {
+	if disk := in.upcoming.Load(); disk != nil && len(in.before) < powerfs.MaxSnapshots {
 		in.before = append(in.before, disk)
 	}
 	late := in.replied()
@@ -125,7 +125,7 @@ func (in *injection) prepareCall(c powerfs.Call) {
 		return
 	}
 	in.passOnStores(c)
-	if in.surveys {
+	if in.surveys && in.begun.Load() < powerfs.MaxSnapshots {
 		in.upcoming.Store(in.disk.Snapshot())
 	}
 }

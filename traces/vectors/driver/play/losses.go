@@ -44,7 +44,7 @@ func (c *caseRunner) nextLoss(p Plan) (inject.LossChoice, bool) {
 func (r *run) noteFrozen(disk *powerfs.Snapshot) {
 	at, varies := r.siteOf(r.plan), r.plan.search != nil && r.injector.Concurrent()
 	if r.frozen[at] == nil || varies {
-		r.frozen[at] = &frozenDisk{disk: disk, acknowledged: r.acknowledged}
+		r.frozen[at] = &frozenDisk{disk: disk, acknowledged: r.acknowledged, surveyed: r.plan.surveys}
 	}
 	if varies && r.plan.Loss.Index > 0 { // every disk has a harshest loss
 		r.plan.Loss, _ = r.nextLoss(r.plan)

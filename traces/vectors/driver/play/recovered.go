@@ -30,6 +30,11 @@ func newRecovered() recovered {
 // freeDisks drops the copies of disks, which all cases together could not keep between two rounds.
 func (m recovered) freeDisks() { clear(m.frozen) }
 
+// freeUnsharedDisks drops the copies that each hold all that their own run has written, such as a rewritten segment.
+func (m recovered) freeUnsharedDisks() {
+	maps.DeleteFunc(m.frozen, func(_ site, d *frozenDisk) bool { return !d.surveyed })
+}
+
 // forgetStep lets the faults of a step recover from all disks again.
 func (m recovered) forgetStep(step int) {
 	maps.DeleteFunc(m.seen, func(key recoveryKey, _ bool) bool { return key.step == step })
@@ -46,6 +51,8 @@ type site struct {
 type frozenDisk struct {
 	disk         *powerfs.Snapshot
 	acknowledged bool
+	// surveyed is set for the disks of a survey, which share most of their memory.
+	surveyed bool
 	// afterCrash and afterPowerLoss are computed when they are first needed.
 	afterCrash, afterPowerLoss []crashState
 }
@@ -111,7 +118,7 @@ func (r *run) noteSurvey(before []*powerfs.Snapshot) {
 	p := r.plan
 	for call, disk := range before {
 		p.Call = call
-		r.frozen[r.siteOf(p)] = &frozenDisk{disk: disk}
+		r.frozen[r.siteOf(p)] = &frozenDisk{disk: disk, surveyed: true}
 	}
 }
 

@@ -211,6 +211,9 @@ func (c *caseRunner) injectAtPlace(ctx context.Context, p Plan, control *run) er
 	return c.tryCall(p.Step, p.Call, p.targets[0], func(call int, id inject.CallID) (bool, error) {
 		p.Call, p.targets[0] = call, id
 		reached, err := c.injectAtCall(ctx, p, atWrite, control.findings)
+		if c.variant.hasCostlyViews() {
+			c.freeUnsharedDisks()
+		}
 		if reached && call != inject.AfterReply {
 			c.noteFaultIn(c.Steps[p.Step])
 		}
