@@ -25,6 +25,7 @@ const idleTicks = 2 * fetchTicks * fetchTries
 // offers tracks the snapshots and log entries that this replica keeps for lagging members.
 type offers struct {
 	sender       *transfer.Sender // nil before the first request
+	generation   op.Generation    // of the latest offer
 	catchingUp   []catchUp
 	warnedTooBig bool // "too large" was logged since the last successful offer
 }
@@ -109,7 +110,7 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 		if m, err = o.sender.Offer(member, state, r.termOf); err != nil {
 			return r.cannotOffer(err)
 		}
-		o.warnedTooBig = false
+		o.warnedTooBig, o.generation = false, m.Point.Generation
 		r.emit(observe.Event{Action: "OfferTransfer", Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary, Last: committed})
 	}
 	r.sendTransfer(from.From, &transfer.Message{Offer: m, ID: m.ID()})

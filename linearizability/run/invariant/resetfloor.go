@@ -19,8 +19,6 @@ type floorOrigins struct {
 	journalEnd op.Number // 0 if it is unknown
 	home       string    // the active data directory
 	current    *ancestry // nil if the floor has no known origin, or the run has no model
-	// unreached is the last cut whose floor lay beyond the journal when the next reset may have begun.
-	unreached cut
 	// stored lists what the replica has begun to write to each data directory, oldest first.
 	stored []storedAncestry
 	// offered holds the ancestries of the snapshots that it has offered.
@@ -100,13 +98,9 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 				"began the reset to generation %d, but was told of purges only up to generation %d", actual(e.Generation), expected(o.requested))
 		}
 		if o.current != nil {
-			o.noteResetAttempt()
 			next := a.model.reset(o.current, cut{e.Generation, e.Op}, r.last)
-			next.overtakesTwice = o.unreached == o.current.cut && r.last < o.current.floor
 			o.stored = append(o.stored, storedAncestry{o.home, next})
 		}
-	case "ProcessCrash", "PowerLoss", "StepFails", "RecordNotSynced": // these can hide the first step of a reset
-		o.noteResetAttempt()
 	case "ResetRecord":
 		c.adoptFloor(p, e.Replica, o.home, cut{e.Generation, e.Op})
 	case "OfferTransfer":
@@ -128,13 +122,6 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 			c.report(p, e.Replica, "NoHiddenFresh", "op-not-executed", "applied op %d, but no replica has computed the reply to op %d", e.Op, before)
 		}
 		a.model.applied = max(a.model.applied, e.Op)
-	}
-}
-
-// noteResetAttempt is called when a replica may have begun a reset, which it would resume after a restart.
-func (o *floorOrigins) noteResetAttempt() {
-	if o.current != nil && o.requested > o.current.gen && o.journalEnd < o.current.floor {
-		o.unreached = o.current.cut
 	}
 }
 

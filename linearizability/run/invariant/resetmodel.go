@@ -54,9 +54,6 @@ type ancestry struct {
 	*generationModel
 	previous *ancestry // nil in generation 0
 	applied  op.Number // the last op that had been applied when the reset began
-	// overtakesTwice is set if the reset could not wait for the ops up to the previous floor, because the journal
-	// lacked them. A replica keeps the offsets of only one purged generation, so the design leaves their replies open.
-	overtakesTwice bool
 }
 
 func newResetModel() *resetModel {
@@ -119,8 +116,11 @@ func (a *ancestry) generationOf(n op.Number) *generationModel {
 func (m *resetModel) replyTo(a *ancestry, n op.Number) (reply op.Reply, ok bool) {
 	x := m.logged(n)
 	for r := a; r.previous != nil && n <= r.floor; r = r.previous {
-		if n > r.applied && (r.overtakesTwice || usesBookmark(x.request) && m.needsMessages(r.applied+1, n, x.request.Key)) {
+		if n > r.applied && usesBookmark(x.request) && m.needsMessages(r.applied+1, n, x.request.Key) {
 			return op.Reply{}, false
+		}
+		if n > r.applied && n <= r.previous.floor { // a replica keeps the offsets of only one purged generation
+			return op.Reply{Code: op.StaleSequence}, true
 		}
 	}
 	_, reply = x.execute(m.stateAt(a.generationOf(n), n-1))

@@ -167,7 +167,7 @@ func (c *Checker) checkPrescribed(p *reference, id int, v *replica.View, bookmar
 		c.report(p, id, difference(want, got), "state-not-prescribed",
 			"after op %d the log has %v, but the ops above its floor, op %d, leave %v", f.Applied, actual(got), f.Boundary, expected(want))
 	}
-	if f.Applied < a.floor && !a.overtakesTwice {
+	if f.Applied < a.floor {
 		want := stateOf(m.stateAt(a.previous.generationModel, f.Applied))
 		if got := (state{f.Previous.Generation, f.Previous.Start, f.Previous.End}); got != want {
 			c.report(p, id, "HistoryAgreement", "purged-state-not-prescribed",

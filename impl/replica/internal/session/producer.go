@@ -28,6 +28,17 @@ type Batch struct {
 	Timestamp op.Timestamp
 }
 
+// unknownOffset is the offset of a batch that a purge has overtaken, if the replica could not work it out.
+const unknownOffset op.Offset = -1
+
+// reply returns the reply to a retry of the batch.
+func (b Batch) reply() op.Reply {
+	if b.Position.Offset == unknownOffset {
+		return op.Reply{Code: op.StaleSequence}
+	}
+	return op.Reply{Position: b.Position, Timestamp: b.Timestamp, Start: -1}
+}
+
 // next returns the sequence number that the producer's next batch must have in the current epoch.
 func (p *producer) next() int32 {
 	last := p.Batches[len(p.Batches)-1]
@@ -65,7 +76,7 @@ func (p *producer) check(req *op.Request) (Status, op.Reply) {
 	case b.Epoch == p.Epoch:
 		for _, old := range p.Batches {
 			if old.Sequence == b.Sequence && int(old.Count) == len(req.Payloads) {
-				return Retry, op.Reply{Position: old.Position, Timestamp: old.Timestamp, Start: -1}
+				return Retry, old.reply()
 			}
 		}
 		next = p.next()
@@ -89,6 +100,9 @@ func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
 	}
 	if len(p.Batches) >= window {
 		p.Batches = slices.Delete(p.Batches, 0, 1)
+	}
+	if reply.Code == op.StaleSequence {
+		reply.Position.Offset = unknownOffset
 	}
 	p.Batches = append(p.Batches, Batch{Sequence: b.Sequence, Count: int32(len(req.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp})
 	t.touch(e, n)

@@ -39,6 +39,14 @@ func (p *partition) produce(id int64, epoch int16, sequence int32, count int) op
 	return reply
 }
 
+func TestRetryOfABatchWithoutAKnownOffsetGetsNone(t *testing.T) {
+	p := &partition{t: t, table: NewTable(2)}
+	p.table.Record(1, &op.Request{Kind: op.Append, Payloads: make([]op.Payload, 2), Batch: &op.Batch{Producer: 7}}, op.Reply{Code: op.StaleSequence})
+	require.Equal(t, op.Reply{Code: op.StaleSequence}, p.produce(7, 0, 0, 2))
+	require.Zero(t, p.end, "another replica has stored the batch")
+	require.Equal(t, op.OK, p.produce(7, 0, 2, 1).Code)
+}
+
 func TestProducer(t *testing.T) {
 	p := &partition{t: t, table: NewTable(2)}
 	for _, c := range []struct {
