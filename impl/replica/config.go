@@ -130,7 +130,7 @@ func (c *Config) identity() record.Identity {
 func (c *Config) directory() datadir.Dir {
 	return datadir.Dir{Options: datadir.Options{
 		FS: c.FS, Path: c.Dir, Identity: c.identity(), Alone: len(c.Members) == 1, JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
-		BookmarkSlack: c.BookmarkSlack, RemoveLast: c.PromptRemoval,
+		BookmarkSlack: c.BookmarkSlack, RemoveLast: c.PromptRemoval, LooksUpByTime: entryLooksUpByTime,
 		OpenEngine: c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand, Logger: c.Logger,
 	}}
 }

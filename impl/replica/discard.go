@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/discard"
@@ -27,6 +28,7 @@ import (
 // Timestamps are discarded with the messages. A replica therefore evaluates the look-ups by time in its journal first.
 // Those after the removal need only the retained messages. That leaves the ones that precede a removal from a manifest, and are
 // not in the journal yet. The replica takes such an entry like any other, but is stranded there; see stranded.go.
+// Its log is then not intact either, because a new incarnation could never apply that op.
 
 // discarding tracks the replica's attempts to free a full disk.
 type discarding struct {
@@ -54,6 +56,10 @@ func (r *Replica) needsRemoval(req *op.Request) bool {
 // looksUpByTime reports whether applying a request needs the timestamps of the messages.
 func looksUpByTime(req *op.Request) bool {
 	return req.Kind == op.Poll && req.Strategy == op.AtTimestamp && req.Mutates()
+}
+
+func entryLooksUpByTime(e *raftlog.Entry) bool {
+	return looksUpByTime(requestIn(e.Type == raftlog.Normal, e.Data))
 }
 
 // noteLookUp strands the replica if a new entry for op n looks at messages that it has discarded.

@@ -67,9 +67,12 @@ func TestPreviewEqualsApplying(t *testing.T) {
 	cuts, found := 0, 0
 	for seed := range uint64(200) {
 		var polls []discard.LookUp
+		executed, retries := map[[2]uint64]bool{}, map[op.Number]bool{}
 		c := newClusterOf(t, 1, func(cfg *Config) {
 			cfg.Design = []Design{Ordered, Advance}[seed%2]
 			cfg.Executed = func(n op.Number, req *op.Request, reply op.Reply) {
+				request := [2]uint64{uint64(req.Session), uint64(req.Sequence)}
+				retries[n], executed[request] = req.Session != 0 && executed[request], true
 				if req.Kind == op.Poll {
 					polls = append(polls, discard.LookUp{Op: n, Offset: reply.Position.Offset, Found: reply.Count > 0})
 				}
@@ -80,6 +83,7 @@ func TestPreviewEqualsApplying(t *testing.T) {
 		g.commit(15)
 		c.settle()
 		before := r.discardedUpTo()
+		polls = nil
 		g.commit(30)
 		d, settled, err := r.previewJournal()
 		require.NoError(t, err)
@@ -94,7 +98,9 @@ func TestPreviewEqualsApplying(t *testing.T) {
 			require.Zero(t, d.Cut, "seed %d", seed)
 		}
 		for _, applied := range polls {
-			if l, err := d.Find(applied.Op); err == nil && (l.Found || applied.Found) { // a retry makes no look-up
+			l, err := d.Find(applied.Op)
+			require.NoError(t, err, "seed %d", seed)
+			if !retries[applied.Op] && (l.Found || applied.Found) { // a retry makes no look-up
 				require.Equal(t, applied, l, "seed %d", seed)
 				found++
 			}

@@ -63,7 +63,7 @@ func (r *Replica) Standing() Standing {
 	}
 	if !r.group.joining && r.jr != nil {
 		s.Evidence = publicEvidence(datadir.EvidenceOf(r.jr))
-		s.Evidence.Intact = s.Evidence.Intact && !r.lacksRemoval() && !r.hasGap()
+		s.Evidence.Intact = s.Evidence.Intact && !r.lacksRemoval() && !r.stranded()
 	}
 	return s
 }

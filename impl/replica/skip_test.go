@@ -182,21 +182,22 @@ func TestInstallKeepsTheEntriesAfterTheSnapshot(t *testing.T) {
 	}
 }
 
-// The follower learns of the removal from a manifest. The poll precedes that op, and needs messages that are discarded by then.
-func TestPollBeforeARemovalFromAManifestIsTaken(t *testing.T) {
-	c := newClusterOf(t, 3, func(cfg *Config) {
+// strandedAtAPoll returns a follower that has learned of a removal from a manifest. It has then taken a poll that precedes
+// the removal, and needs discarded messages. If no append lies between the two, it has taken the removal too.
+func strandedAtAPoll(t *testing.T, appends int) (c *cluster, leader, small int) {
+	c = newClusterOf(t, 3, func(cfg *Config) {
 		smallFiles(Advance)(cfg)
 		cfg.JournalBytes = 1 << 20 // the leader keeps its whole log
 	})
 	c.elect()
-	leader := c.leader()
-	small := leader%3 + 1
+	leader = c.leader()
+	small = leader%3 + 1
 	c.setFree(small, 64_000+smallReserve)
 	c.appendNumbered(44)
 	require.Equal(t, op.OK, c.do(pollByTime(1, 0)).Code)
-	c.appendNumbered(1)
+	poll := c.replicas[leader-1].lastOp()
+	c.appendNumbered(appends)
 	require.Equal(t, op.OK, c.do(deleteBelow(24)).Code)
-	poll := c.replicas[leader-1].lastOp() - 2
 	r := c.replicas[small-1]
 	for ticks := 0; r.lastOp() < poll; ticks++ {
 		require.Less(t, ticks, 2*idleTicks)
@@ -206,6 +207,20 @@ func TestPollBeforeARemovalFromAManifestIsTaken(t *testing.T) {
 		})
 	}
 	require.True(t, r.stranded())
+	return c, leader, small
+}
+
+func TestPollBeforeARemovalFromAManifestIsTaken(t *testing.T) {
+	c, leader, small := strandedAtAPoll(t, 1)
 	c.remove(deleteBelow(24), 24, 45, c.passTicks)
-	require.Equal(t, c.replicas[leader-1].Bookmarks(), r.Bookmarks())
+	require.Equal(t, c.replicas[leader-1].Bookmarks(), c.replicas[small-1].Bookmarks())
+}
+
+// A new incarnation that started from this log could never apply the poll.
+func TestLogThatIsStrandedAtAPollIsNotIntact(t *testing.T) {
+	c, _, small := strandedAtAPoll(t, 0)
+	r := c.replicas[small-1]
+	require.False(t, r.lacksRemoval())
+	require.False(t, r.Standing().Evidence.Intact)
+	require.False(t, c.lastWord(small).Evidence.Intact)
 }

@@ -35,6 +35,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/framed"
@@ -58,6 +59,8 @@ type Options struct {
 	OpenEngine                 func(engine.Options) (engine.Engine, engine.Report, error)
 	Defects                    defect.Set
 	Logger                     hclog.Logger // may be nil
+	// LooksUpByTime reports whether applying an entry may need the timestamps of the messages.
+	LooksUpByTime func(*raftlog.Entry) bool
 	// Calls and Rand serve an engine whose messages are in a store.
 	Calls *engine.Calls
 	Rand  *rand.Rand

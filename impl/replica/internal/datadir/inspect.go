@@ -104,10 +104,32 @@ func (d *Dir) checkSnapshot(name string, jr *journal.Journal) error {
 		return fmt.Errorf("the journal was compacted up to op %d, but the checkpoint covers only op %d", compacted, applied)
 	}
 	discarded, _, err := discard.Split(e.Extra())
-	if discarded != nil && !HoldsRemoval(jr, shift, e.Facts().Applied, discarded) {
+	if discarded == nil {
+		return err
+	}
+	if !HoldsRemoval(jr, shift, e.Facts().Applied, discarded) {
 		return fmt.Errorf("messages were discarded on a full disk, but the log lacks op %d, which removes them", discarded.Op)
 	}
-	return err
+	return d.checkLookUps(jr, shift, e.Facts().Applied, discarded)
+}
+
+// checkLookUps returns an error if no replica could replay a log up to the removal, because an earlier op needs the
+// timestamps of discarded messages. Its arguments are those of HoldsRemoval.
+func (d *Dir) checkLookUps(jr *journal.Journal, shift, applied op.Number, discarded *discard.Record) error {
+	const batchBytes = 1 << 20
+	for next := max(applied+1, jr.First()+shift); next < discarded.Op; {
+		entries, err := jr.Entries(next-shift, discarded.Op-shift, batchBytes)
+		if err != nil {
+			return err
+		}
+		for i := range entries {
+			if _, err := discarded.Find(next); err != nil && d.LooksUpByTime(&entries[i]) {
+				return fmt.Errorf("messages were discarded on a full disk: %w", err)
+			}
+			next++
+		}
+	}
+	return nil
 }
 
 // HoldsRemoval reports whether a log includes the op that removes some discarded messages. shift converts the
