@@ -39,6 +39,3 @@ func (env *env) schedule(d int64, e event) {
 	env.seq++
 	env.heap.push(e)
 }
-
-// BePatient makes all clients wait indefinitely for their replies from now on.
-func (env *env) BePatient() { env.patient = true }

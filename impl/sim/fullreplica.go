@@ -71,9 +71,10 @@ func (k *inspector) followDiscard(e *observe.Event) {
 }
 
 // checkRemovalReported returns an error if the report after the checkpoint of a discard counts a log without the removal.
+// The log that counts for a joining member is that of its predecessor, which has messages of its own.
 func (e *evidence) checkRemovalReported(report replica.Standing, v *replica.View) error {
 	last, compacted := e.current().base-1+report.Evidence.Last, v.JournalFile > 1
-	if !e.discarded || !compacted || !report.Evidence.Intact || report.Copied || last >= e.removal {
+	if !e.discarded || v.Joining || !compacted || !report.Evidence.Intact || report.Copied || last >= e.removal {
 		return nil
 	}
 	return fmt.Errorf("its log counts as intact and ends at op %d, but it has discarded messages that op %d removes", last, e.removal)

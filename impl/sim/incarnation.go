@@ -20,6 +20,8 @@ import (
 type Incarnations interface {
 	// Ending is called when an incarnation is sealed. lose is the data that may be lost.
 	Ending(at int64, p op.Partition, lose op.Losses)
+	// Forcing is called if an operator decides after Ending to force the successor, which may then lose fsynced writes.
+	Forcing(p op.Partition)
 	// Began is called when the first replica starts the successor, with the reply to
 	// op.NewIncarnation. Several calls of Ending may precede it.
 	Began(at int64, p op.Partition, reply op.Reply)

@@ -40,6 +40,8 @@ const (
 	// until a replica has reported.
 	forceAttempts = 100
 	forcePause    = 2 * Millisecond
+	// stallPause is the time between two looks for a stalled partition. It lets replicas amend their reports.
+	stallPause = 2 * Second
 )
 
 var errRebuild = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)
@@ -90,19 +92,27 @@ func (o *operator) sealAfterRecovery(e *observe.Event) {
 	o.seals++
 	o.After(o.rand.Int64N(maxSealDelay), func() {
 		l, i := &o.shards.lines[h], o.shards.list[h].incarnation
-		if !o.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(o.Live(), h) && !o.lacksOpsForRoom(h) {
+		if !o.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(o.Live(), h) {
 			l.sealed = i
 			o.admin.send(&meta.Request{Kind: meta.SealPartition, Partition: o.shards.planeID(h), Incarnation: i})
 		}
 	})
 }
 
-// lacksOpsForRoom reports whether a full replica of partition h has skipped ops or discarded messages. Its log may then not
-// count, so a seal while another replica recovers would need an operator to force the next incarnation.
-func (o *operator) lacksOpsForRoom(h int) bool {
-	return slices.ContainsFunc(o.machines[1:], func(m machine) bool {
-		s := &m.members[h]
-		return s.evidence.discarded || s.Replica != nil && s.Replica.View().Skips
+// resolveStalls forces the next incarnation of each partition that waits for an operator by right: all its replicas
+// have reported, but a full one has given up ops or messages, and too few logs count without it. Other faults spare a
+// majority, and evidence.go checks each report. It repeats itself until the run ends.
+func (o *operator) resolveStalls() {
+	o.After(stallPause, func() {
+		for _, h := range o.Live() {
+			p := o.shards.planned(o.Plane(), o.shards.list[h].partition)
+			gaveUp := func(m machine) bool { return m.members[h].evidence.lacksRemoval }
+			if p.Sealed && len(p.Standings) == o.o.Replicas && slices.ContainsFunc(o.machines[1:], gaveUp) {
+				o.shards.notifyForced(h, p.Incarnation)
+				o.admin.send(o.admin.numbered(meta.Request{Kind: meta.ForceIncarnation, Partition: p.ID, Incarnation: p.Incarnation}))
+			}
+		}
+		o.resolveStalls()
 	})
 }
 

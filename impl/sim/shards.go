@@ -82,6 +82,14 @@ func (t *shardTable) incarnationOf(h int, dir string) (shard, bool) {
 	return shard{}, false
 }
 
+// notifyForced tells the client workload that an operator forces the successor of incarnation i, which has ended.
+func (t *shardTable) notifyForced(h int, i op.Incarnation) {
+	t.lines[h].forced = i
+	if s, ok := t.script.(Incarnations); ok {
+		s.Forcing(op.Partition(h))
+	}
+}
+
 // notifyEnded tells the client workload about each incarnation of a partition that has ended since
 // the last call. h is the simulator's index of the partition, and p is its current metadata.
 func (t *shardTable) notifyEnded(h int, p *meta.Partition) {

@@ -128,6 +128,9 @@ func TestExploredRegressions(t *testing.T) {
 		"a replica is down after a discard when another one rejoins":                  {Seed: 3154684, Explore: true},
 		"a replica is stopped when a pause in a rush ends":                            {Seed: 3103581, Explore: true},
 		"a replaced disk draws an ID whose first bits are those of the live member":   {Seed: 3185609, Explore: true},
+		"a replica discards, another loses its disk, and then the power fails":        {Seed: 4013894, Explore: true},
+		"the longest log cannot be replayed without discarded timestamps":             {Seed: 4038008, Explore: true},
+		"a joining member discards, and reports its predecessor's log":                {Seed: 4029656, Explore: true},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,
@@ -147,4 +150,13 @@ func TestExploredRegressions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}
+}
+
+// The leader's second reset waits for an op that only a follower with a snapshot could commit, and that follower has
+// purged further. The floors differ, so the run has expected violations.
+func TestResetDoesNotWaitForAFollowerThatHasPurgedFurther(t *testing.T) {
+	r, err := Run(t.Context(), Settings{Seed: 4020806, Explore: true})
+	require.NoError(t, err)
+	_, reason := r.FirstFailure()
+	require.True(t, r.Expected(), reason)
 }

@@ -187,6 +187,9 @@ func (s *script) Ending(at int64, p op.Partition, lose op.Losses) {
 	s.successions.End(&s.rec, at/sim.Millisecond, p, lose)
 }
 
+// Forcing implements sim.Incarnations.
+func (s *script) Forcing(p op.Partition) { s.successions.Force(p) }
+
 // Began implements sim.Incarnations. It records in the history that a new incarnation of partition p
 // has begun.
 func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
