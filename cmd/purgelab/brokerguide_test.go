@@ -28,8 +28,7 @@ func TestBrokerGuide(t *testing.T) {
 	if !powerfs.Available() {
 		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
-	programs := []string{suite.Installed(t, "redis", "bin"), filepath.Dir(suite.Purgelabd(t)), os.Getenv("PATH")}
-	t.Setenv("PATH", strings.Join(programs, string(filepath.ListSeparator)))
+	suite.SetPath(t, suite.Installed(t, "redis", "bin"), filepath.Dir(suite.Purgelabd(t)))
 	dir := t.TempDir()
 	checkout := natsCheckout(t, filepath.Join(dir, "nats-server"))
 	for _, step := range doctest.ReadGuide(t, "../../docs/brokers.md") {

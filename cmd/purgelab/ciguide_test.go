@@ -39,9 +39,7 @@ func TestCIGuide(t *testing.T) {
 		const keepOneCase = "find ci/vectors -name '*.gz' ! -name 'delete-records-010.*' -delete\n"
 		preparation.Text = strings.Replace(preparation.Text, "purgelab vectors run", keepOneCase+"purgelab vectors run", 1)
 	}
-	python, err := suite.Python()
-	require.NoError(t, err)
-	t.Setenv("PATH", strings.Join([]string{filepath.Dir(suite.Purgelab(t)), filepath.Dir(python), os.Getenv("PATH")}, string(os.PathListSeparator)))
+	suite.SetPath(t, filepath.Dir(suite.Purgelab(t)))
 	preparation.Follow(t, dir)
 	save(workflow.File, workflow.Text)
 	doctest.Step{Text: "go run " + actionlint + " " + workflow.File}.Follow(t, dir)

@@ -26,11 +26,11 @@ const logCommand = "python3 log.py {port} {data}"
 // useSmallBroker changes to a new directory that has the guide's adapter, its edited broker, and a script.
 func useSmallBroker(t *testing.T, steps string, edits ...string) {
 	suite.Integration(t)
-	python, err := suite.Python()
+	_, err := suite.Python()
 	if err != nil || !powerfs.Available() {
 		suite.Unsupported(t, "needs python3 and FUSE")
 	}
-	t.Setenv("PATH", filepath.Dir(python)+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	suite.SetPath(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/small-broker")))
 	t.Chdir(dir)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -41,7 +40,7 @@ func TestServerGuide(t *testing.T) {
 		require.NoError(t, listener.Close())
 	}
 	t.Setenv("KAFKA_JARS", suite.Installed(t, "kafka-clients", "jars"))
-	t.Setenv("PATH", filepath.Dir(suite.Purgelabd(t))+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	suite.SetPath(t, filepath.Dir(suite.Purgelabd(t)))
 	t.Setenv("TURSO_GO_CACHE_DIR", t.TempDir())
 	var script string
 	for _, step := range doctest.ReadGuide(t, "../../docs/operations.md") {

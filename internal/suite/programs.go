@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -21,6 +22,14 @@ const (
 func Python() (string, error) {
 	path, err := findPython()
 	return string(path), err
+}
+
+// SetPath puts the given directories, and then that of Python, at the front of the test's PATH.
+func SetPath(t *testing.T, dirs ...string) {
+	if python, err := Python(); err == nil {
+		dirs = append(dirs, filepath.Dir(python))
+	}
+	t.Setenv("PATH", strings.Join(append(dirs, os.Getenv("PATH")), string(filepath.ListSeparator)))
 }
 
 var findPython = sync.OnceValues(func() ([]byte, error) {

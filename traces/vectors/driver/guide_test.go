@@ -1,7 +1,6 @@
 package driver_test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,8 +12,7 @@ import (
 // followGuide does what docs/vectors.md says, in order, in an empty directory. Only the smoke run is cut to a sample,
 // and to a small filling.
 func followGuide(t *testing.T, dir string) {
-	bin := filepath.Dir(suite.Purgelab(t))
-	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	suite.SetPath(t, filepath.Dir(suite.Purgelab(t)))
 	for _, step := range doctest.ReadGuide(t, "../../../docs/vectors.md") {
 		if strings.HasPrefix(step.Text, "purgelab vectors run") {
 			needFUSE(t)

@@ -325,7 +325,7 @@ func TestPrometheusWAL(t *testing.T) {
 		}},
 		fullBugs: []recordedBug{{
 			row: "A repair loses the whole segment", shownBy: caseWithFullDisk,
-			violates: []vectors.Guarantee{vectors.Messages},
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends},
 			cause:    `the disk has no room for write wal/<n> in append, and for write wal/<n> in recover`,
 		}},
 	}
