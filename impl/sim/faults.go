@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
@@ -125,7 +126,7 @@ func (f *Faults) settling(h int) bool {
 func (f *Faults) Healthy() bool {
 	for i := 1; i <= f.o.Replicas; i++ {
 		x := &f.machines[i]
-		if !x.up || !x.meta.trusted() {
+		if !x.up || !x.meta.trusted() || !slices.Equal(x.current, f.machines[1].current) { // it may have yet to open a replica
 			return false
 		}
 		for h := range x.members {

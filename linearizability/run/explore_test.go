@@ -131,6 +131,7 @@ func TestExploredRegressions(t *testing.T) {
 		"a replica discards, another loses its disk, and then the power fails":        {Seed: 4013894, Explore: true},
 		"the longest log cannot be replayed without discarded timestamps":             {Seed: 4038008, Explore: true},
 		"a joining member discards, and reports its predecessor's log":                {Seed: 4029656, Explore: true},
+		"a machine is up, but has yet to open the replica that must rejoin":           {Seed: 4114620, Explore: true},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,
