@@ -323,10 +323,12 @@ func (w *Watch) record(c Call) bool {
 	if c.Hit && w.trap.Hold != nil {
 		w.trap.Hold()
 	}
-	if c.Time = time.Now(); w.trap.Records && len(w.calls) < MaxSnapshots {
+	c.Time = time.Now()
+	if w.trap.Records && len(w.calls) < MaxSnapshots {
 		c.Before = w.disk.snapshot(w.trap.Omit)
 	}
-	if w.latest, w.hit = c.Time, w.hit || c.Hit; c.Hit || len(w.calls) < maxCalls {
+	w.latest, w.hit = c.Time, w.hit || c.Hit
+	if c.Hit || len(w.calls) < maxCalls {
 		w.calls = append(w.calls, c)
 	}
 	return c.Hit
