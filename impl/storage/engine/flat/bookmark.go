@@ -32,8 +32,8 @@ import (
 //	+32   3 × { op u64, flags u32 (1: set, 0: removed), incarnation u32,
 //	            generation u32, zero u32, offset i64 }
 //
-// Incarnation and generation are zero unless Options.Tagged is set. A short file without an intact
-// copy, or one of all zeros, was never fully written or fsynced, and holds no bookmark.
+// Incarnation and generation are zero unless Options.Tagged is set. A file without an intact copy holds
+// no bookmark if its second copy is short or all zeros, because it was never fully written and fsynced.
 const (
 	markMagic   = 0x324b4c50
 	markHeader  = 32
@@ -331,9 +331,6 @@ func (x *mark) read(o *Options, f *engine.Facts) (err error) {
 	if err != nil && err != io.EOF {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	if !slices.ContainsFunc(b[:n], func(c byte) bool { return c != 0 }) {
-		return nil
-	}
 	first, second := b[:markBytes], b[markBytes:2*markBytes]
 	x.stale = n < 2*markBytes || !bytes.Equal(first, second)
 	x.disk, err = decodeMark(o, name, first, f)
@@ -342,7 +339,7 @@ func (x *mark) read(o *Options, f *engine.Facts) (err error) {
 		if other, e := decodeMark(o, name, second, f); e == nil {
 			x.disk = other
 			return nil
-		} else if n < 2*markBytes {
+		} else if n < 2*markBytes || bytes.Count(second, []byte{0}) == markBytes {
 			return nil
 		}
 	}

@@ -198,6 +198,30 @@ func TestBookmarkSurvivesTwoTornWrites(t *testing.T) {
 	}
 }
 
+// A power loss may keep the length of one attempt to write a new bookmark, and the bytes of another, torn one.
+func TestNewBookmarkSurvivesTornWritesAndAPowerLoss(t *testing.T) {
+	store := engine.Effect{Kind: engine.Store, Key: op.Key{Kind: op.Group, ID: 9}, Position: op.Position{Incarnation: 1}}
+	for first := 1; first <= 2*markBytes; first += 51 {
+		for second := 1; second <= 2*markBytes; second += 51 {
+			d, e := filled(t)
+			want, fs := e.Bookmarks(), e.o.FS
+			for _, bytes := range []int{first, second} {
+				r := faultfs.New(faultfs.ShortWrite)
+				r.Arg = bytes
+				e.o.FS = faultfs.NewSet(r).Wrap(fs)
+				require.Error(t, e.Apply(5, store))
+			}
+			images, all := d.Images(10000, nil)
+			require.True(t, all)
+			for _, image := range images {
+				after := d.Clone()
+				after.PowerLossAs(image)
+				require.Equal(t, want, mustOpen(t, options(after)).Bookmarks(), "torn after %d and %d bytes", first, second)
+			}
+		}
+	}
+}
+
 // Open fails if the file purge.gen, which records a completed purge, has a higher generation than
 // purge.reset, which a purge writes first.
 func TestCompletionAboveReset(t *testing.T) {
