@@ -4,6 +4,7 @@ import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/model/op"
 )
 
@@ -41,6 +42,8 @@ type View struct {
 	Staging string
 	// JournalFile is the number of the oldest journal file that is in use, or 0.
 	JournalFile uint32
+	// Compacted is true if the journal has dropped ops. A dropped file may have held only a vote.
+	Compacted bool
 	// Kept is the last op in the kept log of the renounced member, or 0.
 	Kept op.Number
 	// Agreeing is true if consensus has work to do, and Syncing if that work is an fsync.
@@ -82,6 +85,7 @@ func (r *Replica) View() View {
 	v.Leader, v.LeaderCommitted = memberid.Machine(st.Leader), r.lineage.opOf(max(st.Commit, r.raft.announced))
 	v.Offers, _ = r.offers.lowest()
 	v.Staging, v.JournalFile = r.dir.Staging, r.jr.FirstFile()
+	v.Compacted = r.jr.First() > journal.Bootstrap+1
 	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {
 		v.Kept = r.lineage.opOf(e.Last)
 	}

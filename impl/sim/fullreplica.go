@@ -73,8 +73,8 @@ func (k *inspector) followDiscard(e *observe.Event) {
 // checkRemovalReported returns an error if the report after the checkpoint of a discard counts a log without the removal.
 // The log that counts for a joining member is that of its predecessor, which has messages of its own.
 func (e *evidence) checkRemovalReported(report replica.Standing, v *replica.View) error {
-	last, compacted := e.current().base-1+report.Evidence.Last, v.JournalFile > 1
-	if !e.discarded || v.Joining || !compacted || !report.Evidence.Intact || report.Copied || last >= e.removal {
+	last := e.current().base - 1 + report.Evidence.Last
+	if !e.discarded || v.Joining || !v.Compacted || !report.Evidence.Intact || report.Copied || last >= e.removal {
 		return nil
 	}
 	return fmt.Errorf("its log counts as intact and ends at op %d, but it has discarded messages that op %d removes", last, e.removal)
