@@ -186,7 +186,7 @@ func (r *Replica) stepCopy(in *Input) error {
 		if err != nil {
 			return err
 		}
-		return c.log.Append(nil, es)
+		return r.appendToBase(es)
 	case in.Work && !more:
 		return r.finishCopy()
 	case m == nil || m.Incarnation != r.cfg.Incarnation:
@@ -279,7 +279,7 @@ func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 		return nil
 	}
 	if len(p.Entries) > 0 {
-		if err := c.log.Append(nil, p.Entries); err != nil {
+		if err := r.appendToBase(p.Entries); err != nil {
 			return err
 		}
 	}
@@ -290,6 +290,18 @@ func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 		r.requestBasePart(r.nextPeer(), next)
 	}
 	return nil
+}
+
+// appendToBase continues the copy of the previous incarnation's log. A copy that begins with the first op is
+// applied to an empty data directory, where an earlier attempt may have left the snapshot of a machine that had
+// compacted that log.
+func (r *Replica) appendToBase(entries []raftlog.Entry) error {
+	if r.copy.needsSnapshot() {
+		if err := r.dir.DiscardBaseSnapshot(); err != nil {
+			return fmt.Errorf("base: discard a snapshot: %w", err)
+		}
+	}
+	return r.copy.log.Append(nil, entries)
 }
 
 // restartCopy discards a partial copy of the previous incarnation's log, so that copying starts

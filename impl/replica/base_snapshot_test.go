@@ -131,6 +131,79 @@ func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 	t.Logf("%d cases", cases)
 }
 
+// One machine has compacted the inherited log, and another has not. A replica that has downloaded any part of the
+// first one's snapshot can start from the second one's log instead.
+func TestWholeBaseAfterAPartialSnapshot(t *testing.T) {
+	for name, change := range map[string]func(*Config){
+		"ordered":  func(*Config) {},
+		"in-place": func(cfg *Config) { cfg.Variants.InPlace = true },
+		"advance":  func(cfg *Config) { cfg.Design = Advance },
+	} {
+		t.Run(name, func(t *testing.T) {
+			switched := 0
+			for nth := 1; ; nth++ {
+				c, whole, compacted, late := compactOneBase(t, change)
+				left := nth
+				require.NoError(t, c.boot(late))
+				c.disks[late-1].Arm(func(vfs.Label, string) crashfs.Action {
+					if left--; left == 0 {
+						return crashfs.CrashBefore
+					}
+					return crashfs.Continue
+				})
+				c.copyBaseWithout(late, whole)
+				c.disks[late-1].Arm(nil)
+				if left > 0 {
+					break
+				}
+				c.crash(late, nth%2 == 0)
+				require.NoError(t, c.boot(late))
+				c.copyBaseWithout(late, compacted)
+				require.NotNil(t, c.replicas[late-1], "call %d: %v", nth, c.stopped)
+				require.NoError(t, c.replicas[late-1].Report().Suspect, "call %d", nth)
+				if c.count(late, "StageManifest", "") > 0 && c.replicas[late-1].lineage.base.First() == 2 {
+					switched++
+				}
+				c.reach(fmt.Sprintf("whole after call %d", nth), c.whole)
+				require.Empty(t, c.stopped)
+				c.same()
+			}
+			require.Greater(t, switched, 3)
+		})
+	}
+}
+
+// compactOneBase returns a cluster in its second incarnation. One machine has the whole inherited log, one has
+// compacted it, and the third is down and has copied nothing.
+func compactOneBase(t *testing.T, change func(*Config)) (c *cluster, whole, compacted, late int) {
+	c = newClusterOf(t, 3, change)
+	c.elect()
+	c.history(8, 3)
+	whole = c.begin()
+	compacted, late = whole%3+1, (whole+1)%3+1
+	c.crash(late, false)
+	c.crash(compacted, false)
+	plain := c.cfg
+	moving(&c.cfg)
+	require.NoError(t, c.boot(compacted))
+	c.cfg = plain
+	c.elect()
+	for appends := 0; c.replicas[compacted-1].lineage.base.First() == 2; appends++ {
+		require.Less(t, appends, 100)
+		c.append("in the second incarnation")
+	}
+	return c, whole, compacted, late
+}
+
+// copyBaseWithout runs the cluster until machine id has copied its base or is down. It cannot reach the given peer.
+func (c *cluster) copyBaseWithout(id, peer int) {
+	done := func() bool { return c.replicas[id-1] == nil || !c.replicas[id-1].View().Copying }
+	for ticks := 0; !done(); ticks++ {
+		require.Less(c.t, ticks, 3000, "no base")
+		c.turn(done, func(m *Message) bool { return m.From == id && m.To == peer || m.From == peer && m.To == id })
+	}
+}
+
 // A replica normally emits the NewIncarnation trace event when the incarnation commits its first
 // op. This test ends an incarnation before it commits any. The event must still be emitted, even if
 // the replicas later start from a snapshot taken exactly where that incarnation began.

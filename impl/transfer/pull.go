@@ -38,9 +38,11 @@ type Pull struct {
 	failed   error // the disk error that stopped the download
 }
 
-// offerFile returns the path of the file in which a receiver saves the manifest of the snapshot
-// that it is downloading.
-func offerFile(dataDir string) string { return dataDir + "/offer" }
+// OfferName is the name of the file in which a receiver saves the manifest of the snapshot that it is
+// downloading. The file is durable before any other file of the snapshot exists.
+const OfferName = "offer"
+
+func offerFile(dataDir string) string { return dataDir + "/" + OfferName }
 
 // Begin starts or resumes a snapshot download. It saves the manifest m, which lists the snapshot's
 // contents, in the data directory, and creates that directory if necessary. Messages that an

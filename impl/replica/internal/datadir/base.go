@@ -1,10 +1,14 @@
 package datadir
 
 import (
+	"slices"
+
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/storage/record"
+	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
 
@@ -83,6 +87,19 @@ func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
 		return nil, err
 	}
 	return d.OpenBaseLog(nil)
+}
+
+// DiscardBaseSnapshot durably removes what the download of a snapshot has left in the active data directory,
+// which the replica has not used yet. The manifest stays, so that a call after a crash finishes the removal.
+func (d *Dir) DiscardBaseSnapshot() error {
+	entries, err := d.FS.List(d.ActivePath())
+	if !slices.Contains(entries, transfer.OfferName) {
+		return IOError(err)
+	}
+	return engine.Clear(d.FS, "transfer.discard", d.ActivePath(), func(entry string) bool {
+		_, isDataDir := dataDirName(entry)
+		return entry == transfer.OfferName || isDataDir || outlivesDataDirs(entry)
+	})
 }
 
 // BeginBaseLog prepares the journal into which the previous incarnation's ops are copied, so that

@@ -57,9 +57,15 @@ func (d *Dir) dataDirs() ([]string, error) {
 	return names, nil
 }
 
+// outlivesDataDirs reports whether an entry of the replica's directory belongs to the replica, and not to its
+// data directory Root.
+func outlivesDataDirs(entry string) bool {
+	return strings.HasPrefix(entry, "member") || strings.HasPrefix(entry, "base") || entry == "sealed"
+}
+
 // inUse reports whether an entry of the replica's directory must be kept.
 func (d *Dir) inUse(entry string) bool {
-	if strings.HasPrefix(entry, "member") || strings.HasPrefix(entry, "base") || entry == "sealed" {
+	if outlivesDataDirs(entry) {
 		return true
 	}
 	if name, ok := dataDirName(entry); ok {
