@@ -96,6 +96,14 @@ func TestKafkaMockPassesACaseUnderItsWaiver(t *testing.T) {
 	}
 }
 
+// Kafka assigns replicas to a broker that has registered, and does not listen yet.
+func TestCaseWaitsForANodeThatStartsLate(t *testing.T) {
+	o := buildKafkaMock(t).options(t, "slow", "nodes 3\ncase inside-batch")
+	o.Nodes, o.NodeCommand = 3, "test {node} != 1 || sleep 1; exec "+o.NodeCommand
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
+
 func TestKafkaMockShowsItsDefects(t *testing.T) {
 	const cut = "append m1 m2\ndelete-records at=m2\n"
 	mock := buildKafkaMock(t)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -30,6 +31,8 @@ type Deployment struct {
 	// topic, or 0 if they do not serve one yet.
 	started time.Time
 	startup time.Duration
+	// listening is done by awaitStart.
+	listening sync.Once
 	// spent is set once the broker has been stopped for its crash states, so that no other probe can use it.
 	spent bool
 }
@@ -87,12 +90,19 @@ func (d *Deployment) Processes() *cluster.Cluster {
 // saveSetup writes back what the nodes have written before they accept clients. That includes the work of the user's
 // command, such as a mkdir, which the broker need not fsync.
 func (d *Deployment) saveSetup(ctx context.Context, p *Probe) error {
-	ctx, cancel := context.WithTimeout(ctx, StartTimeout)
-	defer cancel()
-	if p.KnowsPorts() {
-		d.AwaitListeners(ctx.Done()) // the topic's creation reports a node that has not started
-	}
+	d.awaitStart(ctx, p, StartTimeout) // the topic's creation reports a node that has not started
 	return d.SyncDisks()
+}
+
+// awaitStart waits until each node has accepted a connection for the first time, one has exited, or the limit has passed.
+func (d *Deployment) awaitStart(ctx context.Context, p *Probe, limit time.Duration) {
+	d.listening.Do(func() {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		if p.KnowsPorts() {
+			d.AwaitListeners(ctx.Done())
+		}
+	})
 }
 
 // recoveryTime is the time that the broker gets to recover from a fault. It grows with the time that the

@@ -41,12 +41,14 @@ type Topic struct {
 	Contract contract.Contract
 
 	probe   *Probe
+	nodes   *Deployment // nil unless the probe has started the broker
 	created bool
 }
 
 // Open makes the topic's adapter, which connects to nodes unless that is nil. It does not contact the broker.
 func (t *Topic) Open(open func(adapter.Config) (adapter.Broker, error), nodes *Deployment, warn func(string, ...any)) (err error) {
 	c := t.config(warn)
+	t.nodes = nodes
 	if nodes != nil {
 		c.Addrs, c.Login = nodes.Addrs, nodes.login
 	}
@@ -75,6 +77,10 @@ func (t *Topic) Create(ctx context.Context, nodes *cluster.Cluster) (err error) 
 	}
 	if err == nil && len(t.probe.Command) > 0 {
 		err = t.checkDeclaration()
+	}
+	// A majority can create a topic while another node is starting. Only an adapter program knows which nodes serve clients.
+	if err == nil && t.nodes != nil && t.probe.Nodes > 1 && !t.probe.External() {
+		t.nodes.awaitStart(ctx, t.probe, recoveryTimeout)
 	}
 	return err
 }
