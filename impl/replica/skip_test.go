@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
 
@@ -113,6 +115,18 @@ func TestStrandedReplicaPassesOnTheOpsThatOnlyItHas(t *testing.T) {
 	require.Equal(t, other, c.leader())
 	require.EqualValues(t, 99, c.replicas[other-1].Bookmarks()[0].Position.Offset)
 	require.Len(t, c.do(&op.Request{Kind: op.Poll, Strategy: op.First, Max: 1000}).Records, 100)
+}
+
+// A new member asks any machine for the snapshot that its incarnation starts from.
+func TestStrandedFollowerRefusesASnapshotForABase(t *testing.T) {
+	c, _, small, other := strandedFollower(t, smallFiles(Advance))
+	r := c.replicas[small-1]
+	r.lineage.spans = []datadir.Span{{Incarnation: 1, Last: 1, Agreed: 1}} // an inherited log without ops
+	c.events = nil
+	request := &Message{From: other, To: small, Incarnation: 1, Member: 99, Base: &BasePart{}, Transfer: &transfer.Message{Request: &transfer.Request{}}}
+	_, err := r.Step(Input{Message: request})
+	require.NoError(t, err)
+	require.Equal(t, 1, c.count(small, "RefuseTransfer", string(transfer.Behind)))
 }
 
 func TestStrandedFollowerSkipsAgain(t *testing.T) {

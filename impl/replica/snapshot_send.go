@@ -129,7 +129,14 @@ func (r *Replica) senderStanding() transfer.Standing {
 	return transfer.Standing{Suspect: suspect, Serving: r.serving || r.onlyBehindStore(), Applied: r.applied, Must: r.committed}
 }
 
-func (r *Replica) termOf(n op.Number) (uint64, error) { return r.jr.Term(r.lineage.indexOf(n)) }
+// termOf returns the term of the last op of a checkpoint. A replica that has skipped later ops has dropped that term
+// with its journal, so it refuses to offer the checkpoint.
+func (r *Replica) termOf(n op.Number) (uint64, error) {
+	if r.hasGap() {
+		return 0, &transfer.Refusal{Reason: transfer.Behind, What: "last op applied by the sender", Want: r.lineage.opOf(r.jr.First() - 1), Got: r.applied}
+	}
+	return r.jr.Term(r.lineage.indexOf(n))
+}
 
 // cannotOffer handles a failure to offer a snapshot. If only a suitable checkpoint is missing, it
 // schedules one.
