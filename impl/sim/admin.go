@@ -25,6 +25,7 @@ type admin struct {
 	term     uint64           // of the last leader that it saw
 	isolated bool             // see isolateLeader
 	sessions []command        // each with the last sequence number used
+	waiting  []*meta.Request  // see sendInNewSession
 	sent     []*meta.Request  // the commands on spare topics so far
 	seen     []meta.Partition // spare partitions, some of them deleted since
 }
@@ -65,6 +66,12 @@ func (a *admin) send(r *meta.Request) {
 	}
 }
 
+// sendInNewSession registers a session and sends r in it, because the metadata plane may have evicted all earlier ones.
+func (a *admin) sendInNewSession(r *meta.Request) {
+	a.waiting = append(a.waiting, r)
+	a.send(&meta.Request{Kind: meta.Register})
+}
+
 func (a *admin) deliver(id int, delay int64, r *meta.Request) {
 	a.tokens++
 	a.links.deliverCommandAfter(delay, id, metaRequest{noClient | a.tokens, r})
@@ -103,9 +110,16 @@ func (a *admin) isolateLeader(id int) {
 // answered handles the metadata plane's reply to an administrative command. If the command
 // registered a session, the simulated administrator keeps that session for later commands.
 func (a *admin) answered(reply *meta.Reply) {
-	if reply.Session != 0 {
-		a.sessions = append(a.sessions, command{session: reply.Session})
+	if reply.Session == 0 {
+		return
 	}
+	s := command{session: reply.Session}
+	for _, r := range a.waiting {
+		s.sequence++
+		r.Session, r.Sequence = s.session, s.sequence
+		a.send(r)
+	}
+	a.sessions, a.waiting = append(a.sessions, s), nil
 }
 
 // numbered prepares request r for sending by the simulated admin client. It adds the ID and the

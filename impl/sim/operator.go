@@ -109,7 +109,7 @@ func (o *operator) resolveStalls() {
 			gaveUp := func(m machine) bool { return m.members[h].evidence.lacksRemoval }
 			if p.Sealed && len(p.Standings) == o.o.Replicas && slices.ContainsFunc(o.machines[1:], gaveUp) {
 				o.shards.notifyForced(h, p.Incarnation)
-				o.admin.send(o.admin.numbered(meta.Request{Kind: meta.ForceIncarnation, Partition: p.ID, Incarnation: p.Incarnation}))
+				o.admin.sendInNewSession(&meta.Request{Kind: meta.ForceIncarnation, Partition: o.shards.planeID(h), Incarnation: p.Incarnation})
 			}
 		}
 		o.resolveStalls()
