@@ -130,6 +130,14 @@ func (r *Replica) discardStep() error {
 	return r.beginCheckpoint()
 }
 
+// tickDiscarding frees the journal's copy of the ops that the replica has applied since a discard, if it runs out of
+// room again before it reaches the removal.
+func (r *Replica) tickDiscarding() {
+	if r.awaitsRoom() && r.discards.Record() != nil {
+		r.dropJournalUpTo(r.applied)
+	}
+}
+
 // lacksRemoval reports whether the replica has discarded messages, and its journal lacks the op that removes them.
 func (r *Replica) lacksRemoval() bool {
 	d := r.discards.Record()

@@ -187,10 +187,26 @@ func TestRemovalPassesAppendsThatDoNotFit(t *testing.T) {
 	}
 }
 
-func TestSecondRemovalFollowsOneThatFreedTooLittle(t *testing.T) {
+// passCrowded lets time pass, while another program takes all the room that machine id frees.
+func (c *cluster) passCrowded(id, ticks int) {
+	c.replicas[id-1].cfg.Space = func() Space { return Space{Spare: smallReserve/8 - smallReserve, Reserve: smallReserve} }
+	c.passTicks(ticks)
+	c.setFree(id, smallReserve/8)
+}
+
+// The first discard frees the room of ten messages in the journal, but the replica has to apply twenty.
+func TestDiscardGoesOnFreeingTheJournal(t *testing.T) {
 	c := stalledCluster(t, 1, smallFiles(Advance))
 	c.askAll(deleteBelow(2))
 	c.passTicks(100)
+	require.True(t, c.replicas[0].View().Serving)
+	require.EqualValues(t, 2, c.replicas[0].View().Facts.Start)
+}
+
+func TestSecondRemovalFollowsOneThatFreedTooLittle(t *testing.T) {
+	c := stalledCluster(t, 1, smallFiles(Advance))
+	c.askAll(deleteBelow(2))
+	c.passCrowded(1, 100)
 	v := c.replicas[0].View()
 	require.True(t, v.Discarded && !v.Serving)
 	require.ErrorContains(t, v.NoRoom, "delete records")
@@ -394,7 +410,7 @@ func TestDiscardFsyncsTheRemoval(t *testing.T) {
 func TestCheckpointOfADiscardIsNoSnapshot(t *testing.T) {
 	c := stalledCluster(t, 1, smallFiles(Advance))
 	c.askAll(deleteBelow(2))
-	c.passTicks(100)
+	c.passCrowded(1, 100)
 	r := c.replicas[0]
 	c.setFree(1, 1<<20)
 	for done := false; !done; done = r.discards.Record() == nil {

@@ -105,6 +105,7 @@ func (r *Replica) tickSpace() {
 		r.askForSnapshot(false) // it may fit by now
 	}
 	r.findForgottenRemovals()
+	r.tickDiscarding()
 	for i := range s.followers {
 		f := &s.followers[i]
 		f.silent, f.paused = f.silent+1, max(0, f.paused-1)

@@ -137,6 +137,7 @@ func TestExploredRegressions(t *testing.T) {
 		"a replica copies the whole inherited log after a part of a snapshot":         {Seed: 4303009, Explore: true},
 		"a new member asks a replica with a gap for the snapshot of its base":         {Seed: 4394995, Explore: true},
 		"a re-created partition stalls beside a full replica":                         {Seed: 4495053, Explore: true},
+		"the journal's copy of discarded messages takes the room of the others":       {Seed: 4575530, Explore: true},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,
