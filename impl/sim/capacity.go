@@ -86,12 +86,17 @@ func (f *Faults) LimitDisks(bytes []int64, longJournals bool) {
 	f.ShrinkDisks(bytes)
 }
 
-// ShrinkDisks leaves the disk of each machine room for bytes[id-1] more bytes. Like the methods below, it needs
-// Options.ShrinkingDisks or LimitDisks.
+// ShrinkDisks leaves the disk of each machine room for bytes[id-1] more bytes, and at least for its reserve: a disk that fills
+// gradually has its ballast. Like the methods below, it needs Options.ShrinkingDisks or LimitDisks.
 func (f *Faults) ShrinkDisks(bytes []int64) {
 	for _, id := range host.Members(f.o.Replicas) {
 		m := &f.machines[id]
-		*m.volume = host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: m.Disk.Used(blockBytes) + bytes[id-1]}
+		used := m.Disk.Used(blockBytes)
+		room := bytes[id-1]
+		for room < reserve.DefaultBytes(used+room) {
+			room += blockBytes
+		}
+		*m.volume = host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: used + room}
 		m.volume.Space() // allocates the ballast
 	}
 	f.limitedAt = f.now

@@ -400,6 +400,11 @@ func (c *Clients) deliverAnswer(id int, a answerPacket) {
 		c.finish(cl, call, Unknown, op.Reply{})
 		return
 	}
+	if cl.order.Sessionless && r.Kind == op.Purge && cl.copies > 0 {
+		// Another copy may remove messages that were appended after this one, so the reply does not describe the call.
+		c.finish(cl, call, Unknown, op.Reply{})
+		return
+	}
 	if lostSession && ofProducer(r) {
 		c.finish(cl, call, NoEffect, op.Reply{}) // the history has no producers; the auditor checks the refusal
 		return

@@ -126,15 +126,19 @@ func (f *Faults) settling(h int) bool {
 func (f *Faults) Healthy() bool {
 	for i := 1; i <= f.o.Replicas; i++ {
 		x := &f.machines[i]
-		if !x.up || !x.meta.trusted() || !slices.Equal(x.current, f.machines[1].current) { // it may have yet to open a replica
+		if !x.up || !x.meta.trusted() || !slices.Equal(x.current, f.machines[1].current) {
 			return false
 		}
 		for h := range x.members {
-			if s := &x.members[h]; !s.exists || x.current[f.shards.list[h].partition] != h {
+			s, running := &x.members[h], x.current[f.shards.list[h].partition]
+			if !s.exists || running != h && running != noShard {
 				continue
-			} else if s.Replica == nil {
+			}
+			if running == noShard || s.Replica == nil {
 				return false
-			} else if v := s.Replica.View(); v.Joining || v.Sealed || v.Copying {
+			}
+			v := s.Replica.View()
+			if v.Joining || v.Sealed || v.Copying {
 				return false
 			}
 		}
