@@ -187,6 +187,14 @@ func TestRemovalPassesAppendsThatDoNotFit(t *testing.T) {
 	}
 }
 
+func TestLeaderWithoutRoomForItsOpsNamesTheDisk(t *testing.T) {
+	c := stalledCluster(t, 1, smallFiles(Advance))
+	c.passTicks(stuckTimeouts * c.cfg.ElectionTicks)
+	token := c.askAll(&op.Request{Kind: op.Poll, Strategy: op.First, Max: 1})
+	c.settle()
+	require.Equal(t, op.StorageError, c.answers[token].Code)
+}
+
 // passCrowded lets time pass, while another program takes all the room that machine id frees.
 func (c *cluster) passCrowded(id, ticks int) {
 	c.replicas[id-1].cfg.Space = func() Space { return Space{Spare: smallReserve/8 - smallReserve, Reserve: smallReserve} }

@@ -76,6 +76,25 @@ func TestRemovalCommitsWithAFollowerThatLacksCommittedAppends(t *testing.T) {
 	}
 }
 
+// The follower has every message, but the leader's snapshot does not fit beside them.
+func TestRemovalCommitsWithAFollowerWhoseNextOpIsCompacted(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { smallFiles(Advance)(cfg); compacting(cfg) })
+	c.elect()
+	leader := c.leader()
+	small, other := leader%3+1, (leader+1)%3+1
+	c.appendNumbered(20)
+	c.passTicks(100)
+	c.crash(small, false)
+	for range 40 {
+		require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Register}).Code)
+		c.passTicks(1)
+	}
+	c.crash(other, false)
+	c.setFree(small, smallReserve/2)
+	c.bootSmall(small)
+	c.remove(deleteBelow(19), 19, 20, c.passTicks)
+}
+
 func TestSkipSurvivesCrashes(t *testing.T) {
 	crashAtEveryCall(t, func(arm func(*cluster, int) func(int)) {
 		c, small := laggingFollower(t, smallFiles(Advance))

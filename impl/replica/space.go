@@ -216,11 +216,12 @@ func (r *Replica) needsFullFollower() bool {
 	return !r.hasQuorum(func(f *follower) bool { return !f.full })
 }
 
-// mustSendAppends reports whether no op can commit unless a follower with a full disk takes more messages.
+// mustSendAppends reports whether no op can commit unless a follower with a full disk takes more messages. Those are in the log,
+// or in a snapshot if the leader has compacted the follower's next op.
 func (r *Replica) mustSendAppends() bool {
 	return !r.hasQuorum(func(f *follower) bool {
 		match, _ := r.node.Match(f.member)
-		return !f.full || match >= r.space.lastAppend
+		return !f.full || match >= max(r.space.lastAppend, r.jr.First()-1)
 	})
 }
 

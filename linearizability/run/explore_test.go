@@ -88,6 +88,9 @@ func TestLateEntriesOvertakeSnapshots(t *testing.T) {
 }
 
 func TestExploredRegressions(t *testing.T) {
+	smallDisks := func(seed uint64) Settings {
+		return Settings{Seed: seed, Explore: true, Design: "advance", Tune: "disk-kib=256,stores=0,checkpoint-ops=1000"}
+	}
 	diskFault := func(at, lasts int64, rule string, replicas ...int) faults.Fault {
 		return faults.Fault{At: at, For: lasts, Kind: faults.DiskFault, Replicas: replicas, Rule: rule}
 	}
@@ -138,6 +141,11 @@ func TestExploredRegressions(t *testing.T) {
 		"a new member asks a replica with a gap for the snapshot of its base":         {Seed: 4394995, Explore: true},
 		"a re-created partition stalls beside a full replica":                         {Seed: 4495053, Explore: true},
 		"the journal's copy of discarded messages takes the room of the others":       {Seed: 4575530, Explore: true},
+		"the leader has compacted the next op of a full follower":                     smallDisks(6801337),
+		"a leader without room refuses requests":                                      smallDisks(6804392),
+		"a disk shrinks below its reserve":                                            smallDisks(6805995),
+		"a purge without a session has another copy in flight":                        smallDisks(6804954),
+		"every machine is up, and none has opened its replica":                        smallDisks(6806040),
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,
