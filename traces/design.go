@@ -151,7 +151,7 @@ func (d *design) unsupported(t *Trace) string {
 	if h.Variant == "" {
 		return ""
 	}
-	for _, v := range strings.Split(h.Variant, ",") {
+	for v := range strings.SplitSeq(h.Variant, ",") {
 		if !slices.Contains(d.variants, v) {
 			return fmt.Sprintf("the variant %q of %s is not supported", v, d.name)
 		}

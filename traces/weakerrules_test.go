@@ -27,7 +27,7 @@ func TestTraceModulesTakeTheActions(t *testing.T) {
 			text, err := os.ReadFile("../spec/trace/" + j.root + ".tla")
 			require.NoError(t, err)
 			calls := map[observe.Action]bool{} // by event: whether a definition that takes it calls the action
-			for _, def := range strings.Split(comment.ReplaceAllString(string(text), ""), "\n\n") {
+			for def := range strings.SplitSeq(comment.ReplaceAllString(string(text), ""), "\n\n") {
 				name, body, _ := strings.Cut(def, " ==")
 				event := taken.FindStringSubmatch(body)
 				if event == nil || !strings.HasPrefix(strings.TrimSpace(name), "Take") {

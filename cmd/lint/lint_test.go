@@ -76,7 +76,7 @@ func TestEveryArrowHasASample(t *testing.T) {
 
 func TestUncompilablePackageIsAnError(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module purgelab\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module purgelab\n\ngo 1.27\n"), 0o644))
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "model"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "model", "m.go"), []byte("// Package model.\npackage model\n\nvar x int = \"no\"\n"), 0o644))
 	_, err := lint(dir)

@@ -58,7 +58,7 @@ func listFiles(root string) ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("git ls-files: %w", err)
 		}
-		for _, name := range strings.Split(string(raw), "\x00") {
+		for name := range strings.SplitSeq(string(raw), "\x00") {
 			if name == "" {
 				continue
 			}

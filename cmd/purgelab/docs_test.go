@@ -94,8 +94,7 @@ func testDoc(t *testing.T, root, name string) {
 			}
 		}
 	}
-	for i := len(changes) - 1; i >= 0; i-- {
-		c := changes[i]
+	for _, c := range slices.Backward(changes) {
 		lines = append(lines[:c.first], append(append([]string{}, c.with...), lines[c.last:]...)...)
 	}
 	if *update && len(changes) > 0 {

@@ -38,8 +38,26 @@ func flagUsages(cmd *cobra.Command, names []string) string {
 	}
 	const shorthands = "    " // an empty column, because no flag has one
 	var b strings.Builder
-	for line := range strings.Lines(shown.FlagUsagesWrapped(helpWidth + len(shorthands))) {
+	for line := range strings.Lines(wrappedUsages(shown, helpWidth+len(shorthands))) {
 		b.WriteString(strings.Replace(strings.TrimPrefix(line, shorthands), " (default [])", "", 1))
 	}
 	return b.String()
+}
+
+// wrappedUsages describes flags in lines of that width. It omits the "[=true|false]" that pflag puts after a switch.
+func wrappedUsages(flags *pflag.FlagSet, width int) string {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	shown.SortFlags = false
+	flags.VisitAll(func(original *pflag.Flag) {
+		f := *original
+		if f.Value.Type() == "bool" {
+			f.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
+		}
+		shown.AddFlag(&f)
+	})
+	return shown.FlagUsagesWrapped(width)
+}
+
+func init() {
+	cobra.AddTemplateFunc("usages", func(flags *pflag.FlagSet) string { return wrappedUsages(flags, helpWidth) })
 }

@@ -155,8 +155,7 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 // workload if it has those files.
 func recordedRun(dir string) (run.Settings, error) {
 	rec, err := run.ReadRecord(dir)
-	var unreadable *os.PathError
-	if errors.As(err, &unreadable) {
+	if _, ok := errors.AsType[*os.PathError](err); ok {
 		return run.Settings{}, usageError("%s: neither a history file nor a run directory: %w", dir, err)
 	}
 	if err != nil {

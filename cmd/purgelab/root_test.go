@@ -31,12 +31,12 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 	each(root, func(cmd *cobra.Command) {
 		require.NotEmpty(t, cmd.Short, cmd.CommandPath())
 		require.Contains(t, cmd.Example, cmd.CommandPath())
-		for _, line := range strings.Split(cmd.Example, "\n") {
+		for line := range strings.SplitSeq(cmd.Example, "\n") {
 			if !strings.Contains(line, cmd.CommandPath()+" ") || cmd.HasSubCommands() {
 				continue
 			}
 			flags, _, _ := strings.Cut(line, " -- ") // what follows belongs to another program
-			for _, word := range strings.Fields(flags) {
+			for word := range strings.FieldsSeq(flags) {
 				if name, ok := strings.CutPrefix(word, "--"); ok {
 					require.NotNil(t, cmd.Flag(name), "%s: the example uses --%s", cmd.CommandPath(), name)
 				}

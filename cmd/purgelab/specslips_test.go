@@ -135,9 +135,9 @@ func TestSlipsOnEveryRoute(t *testing.T) {
 				slip.apply(&v)
 				cfg := v.listing + "\n" + v.bounds + "\n"
 				for path, text := range map[string]string{
-					filepath.Join(extended, "Own.tla"): "---- MODULE Own ----\nEXTENDS " + v.module + "\n" + v.definitions() + "====\n",
-					filepath.Join(extended, "Own.cfg"): cfg,
-					module:                             strings.Replace(string(builtIn), "\n====", "\n"+v.definitions()+"====", 1),
+					filepath.Join(extended, "Own.tla"):               "---- MODULE Own ----\nEXTENDS " + v.module + "\n" + v.definitions() + "====\n",
+					filepath.Join(extended, "Own.cfg"):               cfg,
+					module:                                           strings.Replace(string(builtIn), "\n====", "\n"+v.definitions()+"====", 1),
 					filepath.Join(edited, "models", v.module+".cfg"): cfg,
 				} {
 					require.NoError(t, os.WriteFile(path, []byte(text), 0o666))

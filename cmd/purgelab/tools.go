@@ -21,7 +21,7 @@ func newToolsCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tools",
 		Short: "Locate Java, TLC and Z3, downloading TLC and Z3 if necessary",
-		Long: `Locate Java (17 or newer) and the TLC model checker, and print which are used.
+		Long: `Locate Java (25 or newer) and the TLC model checker, and print which are used.
 
 TLC is the first of:
   1. the jar that TLA2TOOLS_JAR names

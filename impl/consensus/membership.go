@@ -51,7 +51,7 @@ func (m *Membership) HasQuorum(ids []uint64) bool {
 }
 
 func (m *Membership) toRaft() *raftpb.ConfState {
-	return &raftpb.ConfState{Voters: m.Voters, Learners: m.Learners, VotersOutgoing: m.Outgoing, LearnersNext: m.Next, AutoLeave: proto.Bool(m.AutoLeave)}
+	return &raftpb.ConfState{Voters: m.Voters, Learners: m.Learners, VotersOutgoing: m.Outgoing, LearnersNext: m.Next, AutoLeave: new(m.AutoLeave)}
 }
 
 func membership(c *raftpb.ConfState) Membership {
@@ -116,10 +116,10 @@ func (n *Node) ProposeChange(c Change) error {
 		if c.Learner {
 			t = raftpb.ConfChangeAddLearnerNode
 		}
-		v2.Changes = append(v2.Changes, &raftpb.ConfChangeSingle{Type: t.Enum(), NodeId: proto.Uint64(c.Add)})
+		v2.Changes = append(v2.Changes, &raftpb.ConfChangeSingle{Type: t.Enum(), NodeId: new(c.Add)})
 	}
 	for _, id := range c.Remove {
-		v2.Changes = append(v2.Changes, &raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: proto.Uint64(id)})
+		v2.Changes = append(v2.Changes, &raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(id)})
 	}
 	n.dirty = true
 	if err := n.raw.ProposeConfChange(v2); err != nil {

@@ -81,7 +81,7 @@ func TestChangeIsNotForgotten(t *testing.T) {
 			c.Persisted = persisted
 			n := start(t, c)
 			app := func(from, to int, commit uint64) {
-				m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1), To: proto.Uint64(2), Term: proto.Uint64(2), Index: proto.Uint64(uint64(from + 1)), LogTerm: proto.Uint64(2), Entries: entries[from:to], Commit: &commit}
+				m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1), To: proto.Uint64(2), Term: proto.Uint64(2), Index: new(uint64(from + 1)), LogTerm: proto.Uint64(2), Entries: entries[from:to], Commit: &commit}
 				if from == 0 {
 					m.LogTerm = proto.Uint64(1)
 				}

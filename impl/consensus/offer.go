@@ -6,7 +6,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"purgelab/model/op"
 )
@@ -167,6 +166,6 @@ func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 		return nil, s.failed(err, "term of op %d", base)
 	}
 	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
-		ConfState: s.conf, Index: proto.Uint64(uint64(base)), Term: proto.Uint64(term),
+		ConfState: s.conf, Index: new(uint64(base)), Term: new(term),
 	}}, nil
 }

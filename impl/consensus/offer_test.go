@@ -96,7 +96,7 @@ func TestClustersThatCompact(t *testing.T) {
 // n, and the argument "of" is that op's term.
 func offering(from, term uint64, n op.Number, of uint64, voters ...uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: &from, To: proto.Uint64(2), Term: &term, Snapshot: &raftpb.Snapshot{
-		Metadata: &raftpb.SnapshotMetadata{Index: proto.Uint64(uint64(n)), Term: &of, ConfState: &raftpb.ConfState{Voters: voters}},
+		Metadata: &raftpb.SnapshotMetadata{Index: new(uint64(n)), Term: &of, ConfState: &raftpb.ConfState{Voters: voters}},
 	}}
 }
 

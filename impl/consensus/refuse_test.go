@@ -25,7 +25,7 @@ func TestResponseThatRaftRefuses(t *testing.T) {
 	leader := newGroup(t, 3).nodes[0]
 	leader.members.Learners = []uint64{4} // of which raft knows nothing
 	before := leader.Status()
-	err := leader.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: proto.Uint64(4), To: proto.Uint64(1), Term: proto.Uint64(before.Term + 1)})
+	err := leader.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: proto.Uint64(4), To: proto.Uint64(1), Term: new(before.Term + 1)})
 	require.ErrorIs(t, err, ErrRefused)
 	require.Equal(t, before, leader.Status())
 }

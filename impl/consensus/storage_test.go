@@ -39,7 +39,7 @@ func TestStorageAnswersAsMemoryStorage(t *testing.T) {
 				}
 				var es []*raftpb.Entry
 				for i := range r.Uint64N(5) + 1 {
-					es = append(es, &raftpb.Entry{Index: proto.Uint64(at + i), Term: proto.Uint64(term), Data: make([]byte, r.IntN(50))})
+					es = append(es, &raftpb.Entry{Index: new(at + i), Term: new(term), Data: make([]byte, r.IntN(50))})
 				}
 				held := append([]*raftpb.Entry(nil), ours.tail...)
 				heldTail := ours.tail
@@ -99,7 +99,7 @@ func compare(t *testing.T, r *rand.Rand, ours *storage, theirs *raft.MemoryStora
 // The estimated cost of an entry is never below its encoded size.
 func TestCostBoundsTheEncoding(t *testing.T) {
 	for _, n := range []int{0, 1, 127, 128, 1 << 14, 1 << 21} {
-		e := &raftpb.Entry{Type: confChangeType, Term: proto.Uint64(^uint64(0)), Index: proto.Uint64(^uint64(0)), Data: make([]byte, n)}
+		e := &raftpb.Entry{Type: confChangeType, Term: new(^uint64(0)), Index: new(^uint64(0)), Data: make([]byte, n)}
 		require.GreaterOrEqual(t, cost(e), proto.Size(e))
 	}
 }

@@ -88,9 +88,7 @@ func appendMany(b *testing.B, p *Partition, n int) time.Duration {
 	var wg sync.WaitGroup
 	begun := time.Now()
 	for c := range benchClients {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			payload := op.Payload(strings.Repeat("m", benchPayload))
 			for i := c; i < n; i += benchClients {
 				r, err := p.Do(context.Background(), &op.Request{Kind: op.Append, Payloads: []op.Payload{payload}})
@@ -99,7 +97,7 @@ func appendMany(b *testing.B, p *Partition, n int) time.Duration {
 					return
 				}
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	return time.Since(begun)

@@ -128,9 +128,7 @@ func TestClients(t *testing.T) {
 	var mu sync.Mutex
 	at := map[op.Offset]string{}
 	for c := range 8 {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			for i := 0; i < 60; {
 				text := fmt.Sprintf("client %d message %d", c, i)
 				short, done := context.WithTimeout(ctx, time.Second)
@@ -146,7 +144,7 @@ func TestClients(t *testing.T) {
 					i++
 				}
 			}
-		}()
+		})
 	}
 	for i := range 6 {
 		time.Sleep(50 * time.Millisecond)

@@ -57,7 +57,7 @@ func inheritTwoLogs(t *testing.T, change func(*Config), compacted bool) (c *clus
 			cfg.Compact, cfg.JournalBytes = Compaction{Ops: 1}, 128
 		}
 	})
-	for i := op.Generation(0); i < 2; i++ {
+	for i := range op.Generation(2) {
 		c.elect()
 		if c.append("early"); compacted && i == 0 {
 			for id, r := range c.replicas {

@@ -119,7 +119,7 @@ func ParseVariants(list string) (Variants, error) {
 	if list == "" {
 		return v, nil
 	}
-	for _, name := range strings.Split(list, ",") {
+	for name := range strings.SplitSeq(list, ",") {
 		i, err := parseName("variant", name, allVariantNames)
 		if err != nil {
 			return v, err

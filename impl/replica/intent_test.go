@@ -112,7 +112,7 @@ func TestOnePurgeIsOutstanding(t *testing.T) {
 // A committed purge request is carried out despite a leader change between any two steps, and no
 // leader proposes it twice.
 func TestReconcilerSurvivesLeaderChanges(t *testing.T) {
-	for cut := 0; cut < 12; cut++ {
+	for cut := range 12 {
 		c := newCluster(t, 3, 0)
 		c.elect()
 		c.append("a")

@@ -150,12 +150,7 @@ func (r *Replica) erasing() bool { return r.design.Erases && r.purger.Started() 
 
 // hasReadWork reports whether any client read in progress can advance to its next phase.
 func (r *Replica) hasReadWork() bool {
-	for _, rd := range r.reads.active {
-		if r.canAdvance(rd) {
-			return true
-		}
-	}
-	return len(r.reads.fresh) > 0
+	return slices.ContainsFunc(r.reads.active, r.canAdvance) || len(r.reads.fresh) > 0
 }
 
 // readStep advances each client read by one phase, unless it has to wait.

@@ -10,11 +10,11 @@ import (
 
 func TestHeapPopsInOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for round := 0; round < 200; round++ {
+	for range 200 {
 		var h eventHeap
 		var want, got []event
 		seq := uint64(0)
-		for i := 0; i < 300; i++ {
+		for range 300 {
 			if r.IntN(3) > 0 || len(want) == 0 {
 				e := event{at: r.Int64N(50), seq: seq}
 				seq++
@@ -47,7 +47,7 @@ func TestSlabReusesSlots(t *testing.T) {
 func BenchmarkHeap(b *testing.B) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var h eventHeap
-	for i := 0; i < 64; i++ {
+	for i := range 64 {
 		h.push(event{at: r.Int64N(1000), seq: uint64(i)})
 	}
 	b.ReportAllocs()

@@ -58,8 +58,7 @@ func (r *Refusal) Error() string {
 
 // Refused returns the reason if err is a refusal. Any other error is a disk error.
 func Refused(err error) (Reason, bool) {
-	var r *Refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r.Reason, true
 	}
 	return "", false
@@ -189,8 +188,7 @@ func refusedChunk(err error) error {
 	if errors.Is(err, segment.ErrAbandoned) {
 		return &Refusal{Reason: Contradiction, What: err.Error()}
 	}
-	var c *corrupt.Error
-	if errors.As(err, &c) {
+	if c, ok := errors.AsType[*corrupt.Error](err); ok {
 		return &Refusal{WrongChunk, fmt.Sprintf("%s, %s at byte %d", c.What, c.File, c.Offset), c.Want, c.Got}
 	}
 	return err

@@ -14,13 +14,13 @@ import (
 )
 
 // Oldest is the oldest supported release of Java.
-const Oldest = 17
+const Oldest = 25
 
 // ErrNoMaven reports that Maven is not installed.
 var ErrNoMaven = errors.New("there is no Maven (mvn): install it (Debian and Ubuntu: apt-get install maven; macOS: brew install maven)")
 
 var (
-	// release matches the output of java -version: "17.0.15", or "1.8.0" before Java 9.
+	// release matches the output of java -version: "25.0.3", or "1.8.0" before Java 9.
 	release = regexp.MustCompile(`version "(?:1\.)?(\d+)`)
 	// colour matches the colour codes in Maven's output.
 	colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
@@ -57,7 +57,7 @@ func locate(user string) (string, error) {
 	path, err := exec.LookPath("java")
 	if err != nil {
 		return "", fmt.Errorf("%s needs a Java runtime, %d or newer, and there is no java in PATH: install one "+
-			"(Debian and Ubuntu: apt-get install openjdk-17-jre-headless; macOS: brew install openjdk@17) or set JAVA_HOME", user, Oldest)
+			"(Debian and Ubuntu: apt-get install openjdk-25-jre-headless; macOS: brew install openjdk@25) or set JAVA_HOME", user, Oldest)
 	}
 	return path, nil
 }

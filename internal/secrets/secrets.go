@@ -59,7 +59,7 @@ func New(s Sources) Filter {
 	found.addArguments(s.Arguments)
 	for _, word := range s.Arguments {
 		if s.GoFlags && goFlag.MatchString(word) {
-			for _, name := range strings.Split(word[1:], "-") {
+			for name := range strings.SplitSeq(word[1:], "-") {
 				found[name] = name
 			}
 		}

@@ -3,11 +3,10 @@ package strictjson
 import (
 	"bufio"
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"purgelab/internal/textfile"
 )

@@ -2,12 +2,12 @@ package strictjson
 
 import (
 	"encoding"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
 	"reflect"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // decodeInteger decodes a number into the integer that p points to, and leaves any other value to
@@ -15,11 +15,11 @@ import (
 func decodeInteger(in *jsontext.Decoder, p any) error {
 	switch p.(type) {
 	case json.Unmarshaler, encoding.TextUnmarshaler:
-		return json.SkipFunc
+		return errors.ErrUnsupported
 	}
 	v := reflect.ValueOf(p).Elem()
 	if !v.CanInt() && !v.CanUint() || in.PeekKind() != '0' {
-		return json.SkipFunc
+		return errors.ErrUnsupported
 	}
 	number, err := in.ReadValue()
 	if err != nil {

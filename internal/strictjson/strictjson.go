@@ -5,11 +5,11 @@ package strictjson
 
 import (
 	"bytes"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"purgelab/internal/textfile"
 )
@@ -50,7 +50,7 @@ func limitElements(in *jsontext.Decoder, _ any) error {
 	if kind, n := in.StackIndex(in.StackDepth()); kind == '[' && n >= maxElements {
 		return &worded{fmt.Errorf("the array exceeds the limit of %d elements", maxElements)}
 	}
-	return json.SkipFunc
+	return errors.ErrUnsupported
 }
 
 // Each decodes an array by passing each element to the function, whose error ends the decoding.

@@ -83,7 +83,7 @@ func NATSRelease(t testing.TB, version string) string {
 	t.Helper()
 	dir := ToolPath("nats", version)
 	cmd := exec.Command("go", "install", NATSCompilerFlag, "-ldflags=-s -w", natsModule+"@v"+version)
-	cmd.Env = append(os.Environ(), "GOBIN="+dir, "GOTOOLCHAIN=auto")
+	cmd.Env = append(os.Environ(), "GOBIN="+dir)
 	return buildOnce(t, filepath.Join(dir, "nats-server"), cmd)
 }
 

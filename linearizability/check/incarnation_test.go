@@ -40,7 +40,7 @@ func script(t *testing.T, text string) string {
 		fmt.Fprintf(&b, `{"process":%d,"type":"%s","f":"%s","value":{%s},"time":%d}`+"\n", process, kind, f, value, now)
 	}
 	means, session := "1", ""
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" {
 			continue

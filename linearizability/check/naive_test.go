@@ -47,9 +47,9 @@ func naive(sem model.Semantics, recorded []operation.Op) verdict.Verdict {
 	}
 	w := worlds{sem: sem, ops: ops, stamps: stamps}
 	m := porcupine.NondeterministicModel{
-		Init: func() []interface{} { return []interface{}{w.first()} },
-		Step: func(state, in, _ interface{}) []interface{} {
-			var out []interface{}
+		Init: func() []any { return []any{w.first()} },
+		Step: func(state, in, _ any) []any {
+			var out []any
 			for _, s := range w.intended(state.(world)) {
 				for _, next := range w.step(s, in.(int)) {
 					out = append(out, next)
@@ -57,8 +57,8 @@ func naive(sem model.Semantics, recorded []operation.Op) verdict.Verdict {
 			}
 			return out
 		},
-		Equal: func(a, b interface{}) bool { return a.(world).equal(b.(world)) },
-		Hash:  func(s interface{}) uint64 { return s.(world).state.Hash() },
+		Equal: func(a, b any) bool { return a.(world).equal(b.(world)) },
+		Hash:  func(s any) uint64 { return s.(world).state.Hash() },
 	}
 	switch porcupine.CheckOperationsTimeout(m.ToModel(), all, time.Second/2) {
 	case porcupine.Ok:
@@ -139,7 +139,7 @@ func agreeWithNaive(t *testing.T, begins bool) {
 			}
 		}
 		rec, _ := generate(seed, s)
-		for kind := 0; kind < 3; kind++ {
+		for kind := range 3 {
 			events := rec.Events()
 			for range kind {
 				events = distort(r, events)

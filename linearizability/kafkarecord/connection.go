@@ -258,7 +258,7 @@ func (c *connection) answer(x exchange, frame []byte) ([]byte, error) {
 		x.abandon()
 		return nil, protocolErrorf("a reply does not belong to the request that was next")
 	case x.key == kmsg.ApiVersions:
-		return limitVersions(frame, x.header), nil
+		return limitVersions(frame, x.header)
 	case !x.decoded:
 		return frame, nil
 	}
@@ -276,7 +276,7 @@ func (c *connection) answer(x exchange, frame []byte) ([]byte, error) {
 	case err != nil:
 		return nil, protocolError{err}
 	case changed:
-		return encodeReply(before, resp), nil
+		return encodeReply(before, resp)
 	}
 	return frame, nil
 }

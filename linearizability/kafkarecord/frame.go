@@ -120,19 +120,22 @@ func decodeReply(frame []byte, h header) (resp kmsg.Response, before []byte, err
 }
 
 // encodeReply is the inverse of decodeReply.
-func encodeReply(before []byte, resp kmsg.Response) []byte {
+func encodeReply(before []byte, resp kmsg.Response) ([]byte, error) {
 	frame := resp.AppendTo(slices.Clone(before))
+	if frame == nil {
+		return nil, protocolErrorf("a string in a reply to %s is longer than the protocol allows", kmsg.NameForKey(resp.Key()))
+	}
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-sizeBytes))
-	return frame
+	return frame, nil
 }
 
 // limitVersions lowers the versions that a reply to ApiVersions offers to those that the recorder can decode. It leaves
 // any other form of that reply to the client, such as the older one with which a broker refuses the request's version.
-func limitVersions(frame []byte, h header) []byte {
+func limitVersions(frame []byte, h header) ([]byte, error) {
 	resp, before, err := decodeReply(frame, h)
 	versions, _ := resp.(*kmsg.ApiVersionsResponse)
 	if err != nil || versions.ErrorCode != 0 || h.version > resp.MaxVersion() {
-		return frame
+		return frame, nil
 	}
 	lowered := false
 	for i := range versions.ApiKeys {
@@ -142,7 +145,7 @@ func limitVersions(frame []byte, h header) []byte {
 		}
 	}
 	if !lowered {
-		return frame
+		return frame, nil
 	}
 	return encodeReply(before, versions)
 }

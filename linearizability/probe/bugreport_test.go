@@ -28,7 +28,7 @@ purge subject=b
 kill all
 `
 
-// ignoredNak is a bug of the linked NATS server that only the probe's own last poll shows.
+// ignoredNak is a bug of NATS 2.15.3 that only the probe's own last poll shows.
 const ignoredNak = `append m1
 catch-up
 poll strategy=next key=consumer-2 max=1
@@ -44,7 +44,10 @@ const (
 
 // reportOf replays a script that must fail, and returns the result with its bug report.
 func reportOf(t *testing.T, target, steps string) (*Result, string) {
-	o := Defaults(target)
+	return reportWith(t, Defaults(target), steps)
+}
+
+func reportWith(t *testing.T, o Options, steps string) (*Result, string) {
 	o.Out, o.Replay = t.TempDir(), filepath.Join(t.TempDir(), "script.txt")
 	require.NoError(t, os.WriteFile(o.Replay, []byte("purgelab script 1\n"+steps), 0o644))
 	r := mustRun(t, o)
@@ -61,10 +64,19 @@ func TestBugReportHasEveryStep(t *testing.T) {
 	require.NotContains(t, report, "consumer-")
 	require.NotRegexp(t, `line \d`, report)
 	require.Regexp(t, `(?s)<h2>Script</h2>.*--replay .*purge at=m2\npurge subject=b\nkill all`, string(readFile(t, r.Out, ReportFile)))
+}
 
-	_, report = reportOf(t, "nats", ignoredNak)
+func TestBugReportHasTheProbesLastPoll(t *testing.T) {
+	suite.E2E(t, "nats")
+	o := Defaults("nats")
+	o.ServerBin = natsRelease(t, "2.15.3")
+	_, report := reportWith(t, o, ignoredNak)
 	require.Regexp(t, "\\*\\* \\| Request `\\$JS.API.CONSUMER.MSG.NEXT.test.consumer-2`.* \\| `1=m1.*` \\|\n", report)
 	require.NotRegexp(t, "consumer-[13]", report)
+	runOn := natsProgram(t, report)
+	for range 2 {
+		require.Contains(t, runOn(o.ServerBin), "\nreproduced: ")
+	}
 }
 
 var (
@@ -101,7 +113,7 @@ func runProgram(t *testing.T, dir string, args ...string) string {
 
 func TestProgramOfNATSReportShowsTheBug(t *testing.T) {
 	suite.Integration(t)
-	for _, steps := range []string{secondPurge, ignoredNak, wrongPending, missedTime} {
+	for _, steps := range []string{secondPurge, wrongPending, missedTime} {
 		_, report := reportOf(t, "nats", steps)
 		runOn := natsProgram(t, report)
 		for range 2 {

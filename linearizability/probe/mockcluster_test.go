@@ -68,7 +68,7 @@ func clusteredTarget(profile adapter.Profile, quirks string) adapter.Target {
 			if topic.mock.Version = "mock"; config.Settings["limit"] != "" && profile.Semantics == "nats" {
 				topic.mock.Limits.Messages = 2
 			}
-			for _, quirk := range strings.Fields(quirks) {
+			for quirk := range strings.FieldsSeq(quirks) {
 				if setting, limited, ok := strings.Cut(quirk, ":"); !ok || config.Settings[setting] != "" {
 					topic.mock.quirks = append(topic.mock.quirks, quirk, limited)
 				}

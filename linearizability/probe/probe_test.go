@@ -21,6 +21,10 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
+// natsBugs lists the kinds of request that a probe of the linked NATS server must leave out to pass. A consumer's count
+// shows nats-pending-after-keep, which TestLinkedNATSShowsItsBugs replays.
+var natsBugs = []string{"count-pending"}
+
 // testOptions describe a short probe. Its temporary files go to a directory of their own,
 // which must be empty when the test ends.
 func testOptions(t *testing.T, target string) Options {

@@ -132,7 +132,7 @@ func TestClientsReadFromTheStartAfterAFault(t *testing.T) {
 	w := New(Options{Clients: 2, Partitions: 2, Ops: 100}, rand.New(rand.NewPCG(1, 1)))
 	w.Fault()
 	seen := map[op.Partition]int{}
-	for i := 0; i < 4; i++ {
+	for i := range 4 {
 		c, _ := w.Next(i % 2)
 		require.Equal(t, op.Poll, c.Request.Kind)
 		require.Equal(t, op.First, c.Request.Strategy)

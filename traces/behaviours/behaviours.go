@@ -24,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"reflect"
 
 	"purgelab/impl/observe"
@@ -172,13 +173,9 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 		}
 		state := map[string]any{}
 		if n := len(b.Acts); n > 0 {
-			for name, v := range b.Acts[n-1].State {
-				state[name] = v
-			}
+			maps.Copy(state, b.Acts[n-1].State)
 		}
-		for name, v := range l.State {
-			state[name] = v
-		}
+		maps.Copy(state, l.State)
 		l.Act.State = state
 		b.Acts = append(b.Acts, l.Act)
 		b.actLines = append(b.actLines, in.Number())

@@ -205,7 +205,7 @@ func (g *group) replicateOne(a *groupAct, to, n int) error {
 			}
 			err := g.pass(to, l.ID, func(m *raftpb.Message) bool {
 				if _, ok := host.Acknowledges(m); ok {
-					m.Index = ptr(min(m.GetIndex(), uint64(max(l.Replica.View().Committed, g.basis)-g.basis+1)))
+					m.Index = new(min(m.GetIndex(), uint64(max(l.Replica.View().Committed, g.basis)-g.basis+1)))
 				}
 				return true
 			})
@@ -266,7 +266,7 @@ func takeCommitBy(g *group, a *groupAct) error {
 		if said.op < g.raftIndex(by) {
 			return &notTaken{a.Action}
 		}
-		yes := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: ptr(said.member), To: ptr(l.Replica.View().Member), Term: ptr(l.Replica.View().Term), Index: ptr(g.raftIndex(by))}
+		yes := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: new(said.member), To: new(l.Replica.View().Member), Term: new(l.Replica.View().Term), Index: new(g.raftIndex(by))}
 		if err := g.step(l, replica.Input{Message: &replica.Message{From: id, To: l.ID, Incarnation: g.incarnation, Raft: yes}}); err != nil {
 			return err
 		}

@@ -228,14 +228,12 @@ func (d *driver) runConsensus() error {
 // deliverRaft delivers a Raft message from the simulated peer to the replica, and does the replica's
 // pending consensus work.
 func (d *driver) deliverRaft(m *raftpb.Message) error {
-	m.From, m.To = ptr[uint64](leader), ptr[uint64](self)
+	m.From, m.To = new(uint64(leader)), new(uint64(self))
 	if err := d.step(replica.Input{Message: &replica.Message{From: leader, To: self, Incarnation: d.identity.Incarnation, Raft: m}}); err != nil {
 		return err
 	}
 	return d.runConsensus()
 }
-
-func ptr[T any](v T) *T { return &v }
 
 // read runs a read without confirming leadership, and returns the reply.
 func (d *driver) read(req *op.Request) (op.Reply, error) {

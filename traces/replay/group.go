@@ -292,7 +292,7 @@ func (g *group) replicate(to, n, heard int) error {
 			err = g.pass(to, g.lead, func(m *raftpb.Message) bool {
 				if _, ok := host.Acknowledges(m); ok {
 					g.has[to] = max(g.has[to], m.GetIndex())
-					m.Index = ptr(min(m.GetIndex(), hears))
+					m.Index = new(min(m.GetIndex(), hears))
 				}
 				return true
 			})

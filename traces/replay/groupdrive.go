@@ -142,8 +142,7 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 // returns the error to report. If a replica halted, it simulates that replica's crash and adds its ID
 // to the error. If the group merely could not perform the action, it returns ErrNotTaken.
 func (v *GroupDrive) handleError(err error) error {
-	var end *stopped
-	if errors.As(err, &end) {
+	if end, ok := errors.AsType[*stopped](err); ok {
 		failure := host.PowerLoss(nil)
 		if endOf(err) == "ProcessCrash" {
 			failure = host.ProcessCrash()

@@ -221,7 +221,7 @@ func (g *group) deliverTransfer(x *replica.Message) error {
 // fromLeader delivers a Raft message in the leader's name.
 func (g *group) fromLeader(to int, m *raftpb.Message) error {
 	v := g.members[g.lead].Replica.View()
-	m.From, m.To, m.Term = ptr(v.Member), ptr(g.members[to].Replica.View().Member), ptr(v.Term)
+	m.From, m.To, m.Term = new(v.Member), new(g.members[to].Replica.View().Member), new(v.Term)
 	err := g.step(g.members[to], replica.Input{Message: &replica.Message{From: g.lead, To: to, Incarnation: g.incarnation, Raft: m}})
 	if err != nil {
 		return err
@@ -235,7 +235,7 @@ func (g *group) heartbeat(m *member) error {
 	if g.lead == 0 {
 		return &notTaken{"BecomeLeader"}
 	}
-	return g.fromLeader(m.ID, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
+	return g.fromLeader(m.ID, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: new(uint64(0))})
 }
 
 // offer starts a snapshot transfer to replica m, in three messages. A Raft MsgSnap tells m that it
@@ -252,7 +252,7 @@ func (g *group) offer(m *member) error {
 		all = append(all, uint64(x.ID))
 	}
 	above := m.Replica.View().Last + g.members[g.lead].Replica.View().Last
-	snapshot := &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: ptr(uint64(above)), Term: ptr(m.Replica.View().Term), ConfState: &raftpb.ConfState{Voters: all}}}
+	snapshot := &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(uint64(above)), Term: new(m.Replica.View().Term), ConfState: &raftpb.ConfState{Voters: all}}}
 	if err := g.fromLeader(m.ID, &raftpb.Message{Type: raftpb.MsgSnap.Enum(), Snapshot: snapshot}); err != nil {
 		return err
 	}

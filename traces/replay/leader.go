@@ -68,7 +68,7 @@ func (d *driver) commit(n int) error {
 	} else if int(v.Committed) >= n+1 {
 		return nil
 	}
-	return d.fromLeader(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr(uint64(n + 1))})
+	return d.fromLeader(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: new(uint64(n + 1))})
 }
 
 // deliver sends the replica the ops up to n that it lacks, with the given commit index.
@@ -82,10 +82,10 @@ func (d *driver) deliver(n, committed int) error {
 			return err
 		}
 	}
-	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Index: ptr(uint64(from + 1)), LogTerm: ptr(d.termOf(op.Number(from + 1))), Commit: ptr(uint64(committed + 1))}
+	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Index: new(uint64(from + 1)), LogTerm: new(d.termOf(op.Number(from + 1))), Commit: new(uint64(committed + 1))}
 	for i := from; i < n; i++ {
 		e := &d.log[i]
-		m.Entries = append(m.Entries, &raftpb.Entry{Index: ptr(uint64(i + 2)), Term: ptr(e.term), Type: raftpb.EntryNormal.Enum(), Data: replica.Command(&e.Request, 1)})
+		m.Entries = append(m.Entries, &raftpb.Entry{Index: new(uint64(i + 2)), Term: new(e.term), Type: raftpb.EntryNormal.Enum(), Data: replica.Command(&e.Request, 1)})
 	}
 	if n > d.divergedAt {
 		d.divergedAt = notDiverged
@@ -119,12 +119,12 @@ func (d *driver) nextTerm() error {
 }
 
 func (d *driver) heartbeat() error {
-	return d.fromLeader(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
+	return d.fromLeader(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: new(uint64(0))})
 }
 
 // fromLeader delivers a Raft message to the replica, in the simulated leader's current term.
 func (d *driver) fromLeader(m *raftpb.Message) error {
-	m.Term = ptr(d.term)
+	m.Term = new(d.term)
 	return d.deliverRaft(m)
 }
 

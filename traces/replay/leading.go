@@ -47,7 +47,7 @@ func (d *driver) acknowledgeAll() error {
 		case raftpb.MsgVote:
 			yes.Type = raftpb.MsgVoteResp.Enum()
 		case raftpb.MsgApp:
-			yes.Type, yes.Index = raftpb.MsgAppResp.Enum(), ptr(m.GetIndex()+uint64(len(m.Entries)))
+			yes.Type, yes.Index = raftpb.MsgAppResp.Enum(), new(m.GetIndex()+uint64(len(m.Entries)))
 		case raftpb.MsgHeartbeat:
 			yes.Type = raftpb.MsgHeartbeatResp.Enum()
 		default:

@@ -214,7 +214,7 @@ func camel(s string) string {
 		return s
 	}
 	var b strings.Builder
-	for _, word := range strings.Split(s, "-") {
+	for word := range strings.SplitSeq(s, "-") {
 		b.WriteString(strings.ToUpper(word[:1]) + word[1:])
 	}
 	return b.String()

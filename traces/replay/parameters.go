@@ -56,7 +56,7 @@ func Parameters(design string, group bool) map[observe.Action]string {
 
 // checkRequired returns an error if an action lacks a required parameter.
 func checkRequired(a *behaviours.Act, needs string) error {
-	for _, name := range strings.Fields(needs) {
+	for name := range strings.FieldsSeq(needs) {
 		switch {
 		case a.With[name] != nil:
 		case name == "o":

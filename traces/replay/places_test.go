@@ -18,12 +18,12 @@ func TestCodePlacesAreThere(t *testing.T) {
 	places := 0
 	for module, rows := range replayed {
 		for _, r := range rows {
-			for _, location := range strings.Split(r.Code, "; ") {
+			for location := range strings.SplitSeq(r.Code, "; ") {
 				dir, names, named := strings.Cut(location, ": ")
 				if known[dir] == nil {
 					known[dir] = declared(t, filepath.Join("../..", dir))
 				}
-				for _, name := range strings.Split(names, ", ") {
+				for name := range strings.SplitSeq(names, ", ") {
 					if !named {
 						continue
 					}

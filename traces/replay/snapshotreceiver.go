@@ -103,7 +103,7 @@ func (d *driver) announce(s *transfer.Sender, m *transfer.Manifest, action obser
 	// snapshot.
 	above := op.Number(len(d.log)) + d.Replica.View().Last + 2
 	snapshot := &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
-		Index: ptr(uint64(above)), Term: ptr(d.term), ConfState: &raftpb.ConfState{Voters: []uint64{self, leader}},
+		Index: new(uint64(above)), Term: new(d.term), ConfState: &raftpb.ConfState{Voters: []uint64{self, leader}},
 	}}
 	if err := d.fromLeader(&raftpb.Message{Type: raftpb.MsgSnap.Enum(), Snapshot: snapshot}); err != nil {
 		return err

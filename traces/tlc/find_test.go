@@ -27,7 +27,7 @@ func fakeTools(t *testing.T, java, mvn bool, mvnDoes string) {
 	t.Helper()
 	bin := t.TempDir()
 	if java {
-		write(t, filepath.Join(bin, "java"), javaSays(`openjdk version "17.0.15"`), 0o755)
+		write(t, filepath.Join(bin, "java"), javaSays(`openjdk version "25.0.3"`), 0o755)
 	}
 	if mvn {
 		write(t, filepath.Join(bin, "mvn"), "#!/bin/sh\n"+mvnDoes+"\n", 0o755)
@@ -43,7 +43,7 @@ func TestMissingJavaSaysWhatToInstall(t *testing.T) {
 	fakeTools(t, false, true, "")
 	_, err := Find(context.Background(), t.TempDir(), io.Discard)
 	require.ErrorIs(t, err, ErrMissing)
-	require.ErrorContains(t, err, "apt-get install openjdk-17-jre-headless")
+	require.ErrorContains(t, err, "apt-get install openjdk-25-jre-headless")
 	require.ErrorContains(t, err, "JAVA_HOME")
 
 	t.Setenv("JAVA_HOME", t.TempDir())
@@ -55,8 +55,8 @@ func javaSays(words string) string { return "#!/bin/sh\necho '" + words + "' >&2
 
 func TestJavaMustWorkAndBeNewEnough(t *testing.T) {
 	for words, want := range map[string]string{
-		`openjdk version "11.0.2"`:  "is Java 11, but TLC needs 17 or newer",
-		`java version "1.8.0_292"`:  "is Java 8, but TLC needs 17 or newer",
+		`openjdk version "21.0.2"`:  "is Java 21, but TLC needs 25 or newer",
+		`java version "1.8.0_292"`:  "is Java 8, but TLC needs 25 or newer",
 		"cannot open shared object": "did not print a version",
 	} {
 		fakeTools(t, true, false, "")

@@ -275,7 +275,7 @@ func (r *reader) initialState(m Message) {
 // specification of one variable is printed without the "/\".
 func parseState(text string) ([]Binding, error) {
 	var out []Binding
-	for _, part := range strings.Split("\n"+strings.TrimSpace(text), "\n/\\ ") {
+	for part := range strings.SplitSeq("\n"+strings.TrimSpace(text), "\n/\\ ") {
 		part = strings.TrimSpace(part)
 		if part == "" {
 			continue

@@ -26,7 +26,7 @@ func enterModule(t *testing.T, tests string) {
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "internal/suite"), os.DirFS("../../../internal/suite")))
 	t.Chdir(dir)
 	require.NoError(t, os.Remove("internal/suite/seed.go")) // it needs another module
-	require.NoError(t, os.WriteFile("go.mod", []byte("module purgelab\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile("go.mod", []byte("module purgelab\n\ngo 1.27\n"), 0o644))
 	require.NoError(t, os.WriteFile("a_test.go", []byte(`package a; import ("testing"; "`+suitePackage+`");`+tests), 0o644))
 }
 

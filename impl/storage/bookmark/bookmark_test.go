@@ -124,7 +124,7 @@ func TestDamageOneByte(t *testing.T) {
 	require.NoError(t, err)
 	size, err := f.Size()
 	require.NoError(t, err)
-	for i := int64(0); i < size; i++ {
+	for i := range size {
 		d, o := sample(t)
 		f, err := d.FS().Open(file)
 		require.NoError(t, err)

@@ -198,7 +198,7 @@ func TestDamageInAnOlderFile(t *testing.T) {
 	require.NoError(t, err)
 	size, err := f.Size()
 	require.NoError(t, err)
-	for at := int64(0); at < size; at++ {
+	for at := range size {
 		d, _ := build()
 		flip(t, d.FS(), "p0/journal/00000001.log", at)
 		_, _, err := Open(Options{FS: d.FS(), Dir: "p0/journal", Identity: me})

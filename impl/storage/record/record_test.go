@@ -88,7 +88,7 @@ func TestRoundTrip(t *testing.T) {
 // record must hold the old or the new value intact, and the new one if Write succeeded.
 func TestOldOrNewAtEveryCrashPoint(t *testing.T) {
 	for seed := range uint64(30) {
-		for point := 0; point < 14; point++ {
+		for point := range 14 {
 			d := crashfs.New()
 			require.NoError(t, Write(d.FS(), "t", "m", me, []byte("old")))
 			n := 0

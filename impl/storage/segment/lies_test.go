@@ -39,7 +39,7 @@ func TestDiskThatLies(t *testing.T) {
 			}
 			require.Equal(t, 1, set.Hits(), "%v", lie)
 			wrong := 0
-			for at := op.Offset(0); at < batches; at++ {
+			for at := range op.Offset(batches) {
 				recs, err := l.Read(at, batches, 1)
 				if err != nil {
 					require.ErrorIs(t, err, corrupt.ErrCorrupt, "%v", lie)

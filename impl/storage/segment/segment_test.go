@@ -107,7 +107,7 @@ func TestDamageOneByte(t *testing.T) {
 		require.NoError(t, err)
 		size, err := f.Size()
 		require.NoError(t, err)
-		for at := int64(0); at < size; at++ {
+		for at := range size {
 			d, o := sample(t)
 			flip(t, d.FS(), file, at)
 			l, r, err := checked(o)

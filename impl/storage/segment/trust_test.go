@@ -171,7 +171,7 @@ func TestDamageTakenOnTrust(t *testing.T) {
 		flip(t, d.FS(), file, at)
 		l, _, err := Open(o)
 		require.NoError(t, err)
-		for o := op.Offset(0); o < 6; o++ {
+		for o := range op.Offset(6) {
 			_, err := l.Read(o, 12, 1)
 			var c *corrupt.Error
 			require.ErrorAs(t, err, &c)

@@ -2,6 +2,7 @@ package crashfs
 
 import (
 	"bytes"
+	"maps"
 	"math/rand/v2"
 	"sort"
 )
@@ -66,9 +67,7 @@ func (n *naiveNode) list() map[string]*naiveNode { return n.after(func(int) bool
 
 func (n *naiveNode) after(keep func(i int) bool) map[string]*naiveNode {
 	out := map[string]*naiveNode{}
-	for k, v := range n.names {
-		out[k] = v
-	}
+	maps.Copy(out, n.names)
 	for i, op := range n.moves {
 		if keep(i) {
 			delete(out, op.from)

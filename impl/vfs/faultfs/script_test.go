@@ -41,7 +41,7 @@ func TestScripts(t *testing.T) {
 			case "rules", "also":
 				w.rules(d.Cmd == "also", d.Input)
 			case "parse":
-				for _, line := range strings.Split(d.Input, "\n") {
+				for line := range strings.SplitSeq(d.Input, "\n") {
 					if r, err := Parse(line); err != nil {
 						fmt.Fprintln(&w.out, err)
 					} else {
@@ -49,7 +49,7 @@ func TestScripts(t *testing.T) {
 					}
 				}
 			case "do":
-				for _, line := range strings.Split(d.Input, "\n") {
+				for line := range strings.SplitSeq(d.Input, "\n") {
 					w.do(line)
 				}
 			default:
@@ -78,7 +78,7 @@ func (w *world) boot() {
 
 func (w *world) rules(also bool, text string) {
 	s := NewSet()
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		r, err := Parse(line)
 		require.NoError(w.t, err)
 		s.Add(r)

@@ -83,7 +83,7 @@ func TestErrorsNameThePlace(t *testing.T) {
 		{true, `{"a":01}`, `1:6: expected a JSON value, got "01"`},
 		{true, `{a:1}`, `1:2: expected the name of a field in quotes, got 'a'`},
 		{true, "{\"a\":1,\n\"a\":2}", `2:1: key "a" is given twice`},
-		{true, `"\x"`, `1:1: invalid character 'x' in string escape code`},
+		{true, `"\x"`, "1:1: invalid escape sequence `\\x` in string"},
 		{true, `[1 2]`, `1:4: expected ',', got '2'`},
 		{true, `(1)`, `1:1: expected a JSON value, got "("`},
 	} {

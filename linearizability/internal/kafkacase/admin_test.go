@@ -12,7 +12,7 @@ import (
 // createTopics sends one CreateTopics request for all topic names in the input.
 func (c *command) createTopics() {
 	req := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, ValidateOnly: c.has("validate-only")}
-	for _, name := range strings.Fields(c.input) {
+	for name := range strings.FieldsSeq(c.input) {
 		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 1})
 	}
 	for _, t := range send[*kmsg.CreateTopicsResponse](c, anyNode, req).Topics {

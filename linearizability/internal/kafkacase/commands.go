@@ -61,7 +61,7 @@ func (c *command) createTopic() {
 	topic := kmsg.CreateTopicsRequestTopic{
 		Topic: c.partition().topic, NumPartitions: int32(c.number("partitions", 1)), ReplicationFactor: int16(c.number("replicas", int64(c.Replicas))),
 	}
-	for _, setting := range strings.Fields(c.input) {
+	for setting := range strings.FieldsSeq(c.input) {
 		name, value, _ := strings.Cut(setting, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
@@ -147,7 +147,7 @@ func (c *command) deleteTopic() {
 // "retry" marks a batch that was sent before, "headers" gives each record two, and the name of a codec selects it.
 func (c *command) produce() {
 	var records []kmsg.Record
-	for _, word := range strings.Fields(c.input) {
+	for word := range strings.FieldsSeq(c.input) {
 		value, timestamp, _ := strings.Cut(word, "@")
 		r := kmsg.Record{Value: []byte(value), TimestampDelta64: parse(cmp.Or(timestamp, "0"))}
 		if key, value, ok := strings.Cut(value, ":"); ok {
@@ -215,7 +215,7 @@ func (c *command) offsets() {
 
 // timestamps looks up each word of the input, which is a time, "earliest" or "latest".
 func (c *command) timestamps() {
-	for _, word := range strings.Fields(c.input) {
+	for word := range strings.FieldsSeq(c.input) {
 		query, special := map[string]int64{"earliest": earliest, "latest": latest}[word]
 		if !special {
 			query = c.Epoch + parse(word)

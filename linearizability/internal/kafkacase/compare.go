@@ -94,7 +94,7 @@ func (s *Step) compare(got string) (differences []Difference) {
 // splitLine separates the NAME=VALUE fields of a line from its head, which ends with the status.
 func splitLine(line string) (head string, fields []string) {
 	var words []string
-	for _, word := range strings.Fields(line) {
+	for word := range strings.FieldsSeq(line) {
 		if strings.Contains(word, "=") {
 			fields = append(fields, word)
 		} else {

@@ -44,7 +44,7 @@ func (c *command) initProducer() {
 func (c *command) beginTxn() {
 	by, topic := &c.producer, kmsg.AddPartitionsToTxnRequestTopic{Topic: c.partition().topic}
 	by.partitions = nil
-	for _, word := range strings.Fields(c.input) {
+	for word := range strings.FieldsSeq(c.input) {
 		index := int32(parse(word))
 		topic.Partitions, by.partitions = append(topic.Partitions, index), append(by.partitions, partition{topic.Topic, index})
 		c.offsetsOf(partition{topic.Topic, index}).gaps = true

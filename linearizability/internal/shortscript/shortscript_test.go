@@ -27,7 +27,7 @@ func space(t *testing.T, name string, theme Theme) *Space {
 	c, err := contract.Find(name)
 	require.NoError(t, err)
 	b := Broker{Contract: c, Batches: name == "kafka", Channels: name == "rabbitmq"}
-	for _, f := range strings.Fields(brokers[name]) {
+	for f := range strings.FieldsSeq(brokers[name]) {
 		b.Features = append(b.Features, operation.Feature(f))
 	}
 	if name == "nats" {

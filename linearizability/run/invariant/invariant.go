@@ -209,7 +209,7 @@ type replicaState struct {
 func New(replicas, partitions, clients int) *Checker {
 	c := &Checker{planned: map[uint64][]meta.Result{}, intents: map[intent]uint64{}, last: map[op.Partition]intent{}, evicted: map[session]bool{}}
 	c.replicated, c.causes.since = map[lifetime]op.Number{}, map[scope]int64{}
-	for p := 0; p < partitions; p++ {
+	for p := range partitions {
 		c.parts = append(c.parts, newReference(op.Partition(p), replicas, clients))
 		c.promised = append(c.promised, make([]promises, replicas+1))
 		c.steps = append(c.steps, make([]observe.Action, replicas+1))

@@ -282,7 +282,7 @@ func TestEachPropertyIsSeenToFail(t *testing.T) {
 
 func TestTheListIsBounded(t *testing.T) {
 	c := watched(story())
-	for i := 0; i < 100; i++ {
+	for range 100 {
 		c.Answered(9, 1, &op.Request{Kind: op.Poll}, &op.Reply{}, 4, 5)
 	}
 	require.Len(t, c.Violations(), maxViolations)

@@ -184,8 +184,7 @@ func (r *Result) describeError(err error) string {
 
 // cause summarizes the error that stopped a replica.
 func cause(err error) string {
-	var disk *replica.DiskError
-	if errors.As(err, &disk) {
+	if _, ok := errors.AsType[*replica.DiskError](err); ok {
 		return "its disk failed"
 	}
 	return strings.ReplaceAll(err.Error(), "\n", "; ")

@@ -190,8 +190,7 @@ func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	d.now++
 	err = d.settle()
 	r.addViolations(d.watch)
-	var unsettled *replay.UnsettledError
-	if errors.As(err, &unsettled) {
+	if _, ok := errors.AsType[*replay.UnsettledError](err); ok {
 		r.addViolation("PurgeEventuallyApplied", cause(err))
 	} else if err != nil {
 		r.addViolation("NoStuckReplica", cause(err))

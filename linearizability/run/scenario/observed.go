@@ -105,7 +105,7 @@ func parseReply(text string, q *op.Request, came *op.Reply, stamps map[op.Payloa
 		if _, err := fmt.Sscan(strings.Split(where, "..")[0], &n); err != nil {
 			return bad()
 		}
-		for _, p := range strings.Fields(list) {
+		for p := range strings.FieldsSeq(list) {
 			a.Records = append(a.Records, op.Record{Payload: op.Payload(p), Timestamp: stamps[op.Payload(p)]})
 		}
 		a.Position.Offset, a.Count = n, uint32(len(a.Records))

@@ -120,8 +120,7 @@ func (s *Scenario) checkUnterminated(r *reader, err error) error {
 			err = s.checkAnswer(r, strings.LastIndex(r.text, step.Want)+1, step, step.Want)
 		}
 	}
-	var mistake *Error
-	if errors.As(err, &mistake) {
+	if mistake, ok := errors.AsType[*Error](err); ok {
 		mistake.Text += " (the last line has no newline: the file may be cut off)"
 	}
 	return err
@@ -172,7 +171,7 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		}
 		s.Partitions = int(value[0] - '0')
 	case "design":
-		for _, w := range strings.Fields(value) {
+		for w := range strings.FieldsSeq(value) {
 			d, err := replica.ParseDesign(w)
 			if err != nil || !slices.Contains(playable, d) {
 				return r.bad(strings.Index(r.text, w)+1, "design %q: must be one of %v", w, playable)
@@ -196,14 +195,14 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		}
 		s.Red = value
 	case "listed":
-		for _, w := range strings.Fields(value) {
+		for w := range strings.FieldsSeq(value) {
 			if !known(w) {
 				return r.bad(strings.Index(r.text, w)+1, "property %q: must be %s or one of %v", w, check.Property, properties)
 			}
 			s.Listed = append(s.Listed, w)
 		}
 	case "messages", "bookmarks":
-		for _, w := range strings.Fields(value) {
+		for w := range strings.FieldsSeq(value) {
 			d, err := replica.ParseDurability(w)
 			if err != nil {
 				return r.bad(strings.Index(r.text, w)+1, "%v", err)

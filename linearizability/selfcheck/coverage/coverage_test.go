@@ -116,7 +116,7 @@ func TestSituationsNeedTheirEvents(t *testing.T) {
 // the reason, if any, why no trace has to contain it.
 func outline(page string) string {
 	var b strings.Builder
-	for _, line := range strings.Split(page, "\n") {
+	for line := range strings.SplitSeq(page, "\n") {
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
 		switch {
 		case strings.HasPrefix(line, "#"):

@@ -31,7 +31,7 @@ func OfDesign(list []Model, design string) []Model {
 }
 
 func checkWords(kind, words string, allowed []string) error {
-	for _, word := range strings.Fields(words) {
+	for word := range strings.FieldsSeq(words) {
 		if !slices.Contains(allowed, word) {
 			return fmt.Errorf("%s %q: must be one of %s", kind, word, strings.Join(allowed, ", "))
 		}

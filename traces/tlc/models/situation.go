@@ -19,7 +19,7 @@ var reSituation = regexp.MustCompile(`^([A-Za-z_]\w*):(\d{1,6})$`)
 // situations parses Model.Situations.
 func (m Model) situations() ([]situation, error) {
 	var list []situation
-	for _, field := range strings.Fields(m.Situations) {
+	for field := range strings.FieldsSeq(m.Situations) {
 		match := reSituation.FindStringSubmatch(field)
 		if match == nil {
 			return nil, fmt.Errorf("situation %q: must be NAME:N, where N is the fewest such steps per 100 behaviours", field)

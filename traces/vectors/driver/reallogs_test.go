@@ -412,7 +412,7 @@ func TestLevelDB(t *testing.T) {
 		suite.Unsupported(t, "LevelDB's adapter needs c++, libleveldb-dev and nlohmann-json3-dev: ", err)
 	}
 	program := filepath.Join(t.TempDir(), "adapter")
-	prepare(t, "c++", "-O1", "-o", program, source, "-lleveldb")
+	prepare(t, "c++", "-std=c++23", "-O1", "-o", program, source, "-lleveldb")
 
 	leveldb := realLog{
 		sample: []int{1, 10, 67},

@@ -1,8 +1,8 @@
 package httpapi
 
 import (
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
 	"purgelab/cmd/purgelabd/internal/envelope"
 	"purgelab/impl/replica"

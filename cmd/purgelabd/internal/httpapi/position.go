@@ -1,11 +1,10 @@
 package httpapi
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"purgelab/model/op"
 )

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"bytes"
 	stdjson "encoding/json"
+	"encoding/json/v2"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/envelope"

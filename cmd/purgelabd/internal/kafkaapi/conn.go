@@ -116,6 +116,9 @@ func (c *conn) respond(r *request) error {
 		out = append(out, 0) // no tagged fields
 	}
 	out = resp.AppendTo(out)
+	if out == nil {
+		return fmt.Errorf("a name in a request of %s is longer than the protocol allows", r.key.Name())
+	}
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 	c.socket.SetWriteDeadline(time.Now().Add(c.transferTimeout))
 	r.dropRecords(resp, len(out))

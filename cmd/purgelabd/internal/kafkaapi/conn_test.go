@@ -1,6 +1,7 @@
 package kafkaapi_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 	"net"
@@ -60,6 +61,9 @@ func TestBadRequestsCostTheirConnection(t *testing.T) {
 	produce, fetch := encode(produceRequest("t", batchOfSizes(10))), encode(fetchRequest("t", 1, 0))
 	unacknowledged := produceRequest("missing", batchOfSizes(1))
 	unacknowledged.Acks = 0
+	// The library cannot encode this request, nor the response that repeats its name.
+	longName := slices.Concat(binary.AppendUvarint(nil, 1+1<<15), bytes.Repeat([]byte("n"), 1<<15))
+	deletion := bytes.Replace(encode(&kmsg.DeleteGroupsRequest{Groups: []string{"name"}}), []byte("\x05name"), longName, 1)
 	for name, frame := range map[string][]byte{
 		"negative size":           withSize(fetch, -1),
 		"no header":               withSize(fetch, 3),
@@ -71,6 +75,7 @@ func TestBadRequestsCostTheirConnection(t *testing.T) {
 		"ConsumerGroupHeartbeat":  encode(&kmsg.ConsumerGroupHeartbeatRequest{}),
 		"newer version":           kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.FetchRequest{Version: 13}, 1),
 		"HTTP":                    []byte("GET / HTTP/1.1\r\n\r\n"),
+		"oversized name":          withSize(deletion, len(deletion)-4),
 		"failure with acks=0":     encode(unacknowledged),
 	} {
 		w := dial(t, addr)

@@ -85,7 +85,8 @@ func TestWaitingRequestsAreTrimmed(t *testing.T) {
 
 	checkTrimmed("PreparingRebalance", func(i int) kmsg.Request {
 		req := *join
-		req.MemberID, req.InstanceID, req.Reason = "", new(strconv.Itoa(i)), new(strings.Repeat("r", padding))
+		req.MemberID, req.InstanceID = "", new(strconv.Itoa(i))
+		req.UnknownTags.Set(0, make([]byte, padding))
 		return &req
 	})
 	leader.do(join)

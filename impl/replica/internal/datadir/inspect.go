@@ -242,8 +242,7 @@ type Holdings struct {
 // data directories, and Dir.Load reads which one is in use. loadErr is the error from that call. If
 // it shows corruption, Survey inspects all of them.
 func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
-	var lost *LostError
-	if errors.As(loadErr, &lost) {
+	if _, ok := errors.AsType[*LostError](loadErr); ok {
 		return h, nil
 	}
 	if loadErr == nil && d.Member.Kept != "" {

@@ -2,6 +2,7 @@ package tagged
 
 import (
 	"fmt"
+	"maps"
 	"sort"
 	"strings"
 
@@ -38,9 +39,7 @@ func (s state) after(x step) state {
 	if x.purge > 0 {
 		return state{gen: x.purge, marks: n.marks, ts: s.ts, settled: max(s.settled, x.purge)}
 	}
-	for k, v := range s.marks {
-		n.marks[k] = v
-	}
+	maps.Copy(n.marks, s.marks)
 	switch x.eff.Kind {
 	case Append:
 		for _, p := range x.eff.Payloads {

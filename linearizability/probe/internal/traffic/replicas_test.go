@@ -19,7 +19,7 @@ import (
 func parseLogs(text string) (logs []replicaLog) {
 	for part := range strings.SplitSeq(text, "|") {
 		var l replicaLog
-		for _, word := range strings.Fields(part) {
+		for word := range strings.FieldsSeq(part) {
 			offset, _ := strconv.ParseInt(word[1:], 10, 64)
 			l = append(l, operation.Record{Payload: op.Payload(word[:1]), At: operation.At(offset)})
 		}

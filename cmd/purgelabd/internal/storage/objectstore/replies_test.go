@@ -2,6 +2,7 @@ package objectstore
 
 import (
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -13,9 +14,7 @@ import (
 // answering returns a bucket, without retries, whose endpoint answers every request with the status 200.
 func answering(t *testing.T, body string, header http.Header) Bucket {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		for name, values := range header {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), header)
 		_, _ = io.WriteString(w, body)
 	}))
 	t.Cleanup(server.Close)

@@ -1,6 +1,6 @@
 module libraries
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/hashicorp/go-hclog v0.14.1

@@ -6,7 +6,7 @@ version=2.15.4
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "${1:?usage: build.sh DIR}"
 cd "$1"
-export GOTOOLCHAIN=auto GOWORK=off
+export GOWORK=off
 
 module=github.com/nats-io/nats-server/v2
 original=$(go mod download -json "$module@v$version" | sed -n 's/.*"Dir": "\(.*\)",$/\1/p')

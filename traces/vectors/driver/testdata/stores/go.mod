@@ -1,7 +1,7 @@
 // These adapters have a module of their own, because etcd would raise the version of bbolt under raft-wal.
 module stores
 
-go 1.26.8
+go 1.27.0
 
 replace libraries => ../libraries
 

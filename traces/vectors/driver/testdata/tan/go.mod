@@ -1,7 +1,7 @@
 // This adapter has a module of its own, because dragonboat needs old versions of the libraries that Pebble uses.
 module tan
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/lni/dragonboat/v4 v4.0.0-20221229082114-168790480b9e
