@@ -1,6 +1,7 @@
 package kafkacase
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"time"
@@ -32,7 +33,7 @@ func (c *command) fetch() {
 		if p.ErrorCode != 0 {
 			return
 		}
-		fetched, next := kgo.ProcessFetchPartition(opts, &p, kgo.DefaultDecompressor(), nil)
+		fetched, next := DecodeFetched(opts, p)
 		if fetched.Err != nil {
 			stop(&Unparsable{kmsg.Fetch, fetched.Err})
 		}
@@ -49,6 +50,22 @@ func (c *command) fetch() {
 			return
 		}
 	}
+}
+
+// DecodeFetched returns a partition's records, and the next offset to fetch. It ignores a last batch that the broker
+// has cut off, which kgo reports as an error if no other batch makes progress.
+func DecodeFetched(opts kgo.ProcessFetchPartitionOpts, p kmsg.FetchResponseTopicPartition) (kgo.FetchPartition, int64) {
+	const lengthAt, lengthEnd = 8, 12
+	rest := p.RecordBatches
+	for len(rest) >= lengthEnd {
+		size := lengthEnd + int64(binary.BigEndian.Uint32(rest[lengthAt:]))
+		if size > int64(len(rest)) {
+			break
+		}
+		rest = rest[size:]
+	}
+	p.RecordBatches = p.RecordBatches[:len(p.RecordBatches)-len(rest)]
+	return kgo.ProcessFetchPartition(opts, &p, kgo.DefaultDecompressor(), nil)
 }
 
 func (c *command) fetchOnce(offset int64, maxWaitMillis int32) (_ kmsg.FetchResponseTopicPartition, version int16) {

@@ -101,7 +101,7 @@ func (c *client) fetchSome(ctx context.Context, from span) (fetched, error) {
 		if from.committed {
 			opts.IsolationLevel, limit = kgo.ReadCommitted(), p.LastStableOffset
 		}
-		partition, next := kgo.ProcessFetchPartition(opts, p, kgo.DefaultDecompressor(), nil)
+		partition, next := kafkacase.DecodeFetched(opts, *p)
 		if partition.Err != nil {
 			return fetched{}, c.broker.noteUnparsable(&kafkacase.Unparsable{Key: kmsg.Fetch, Cause: partition.Err})
 		}
