@@ -30,10 +30,10 @@ func TestBrokerGuide(t *testing.T) {
 	}
 	suite.SetPath(t, suite.Installed(t, "redis", "bin"), filepath.Dir(suite.Purgelabd(t)))
 	dir := t.TempDir()
-	checkout := natsCheckout(t, filepath.Join(dir, "nats-server"))
+	checkout := natsCheckout(t, suite.NATSRelease(t, "2.15.3")) // the track record needs this build, too
 	for _, step := range doctest.ReadGuide(t, "../../docs/brokers.md") {
 		mentions := func(text string) bool { return strings.Contains(step.Text, text) }
-		statesVerdict := mentions("./nats-server") || mentions("redis-server") || mentions("log.py")
+		statesVerdict := mentions("--out out/nats") || mentions("redis-server") || mentions("log.py")
 		if mentions("log.py") {
 			require.NoError(t, os.CopyFS(dir, os.DirFS(smallBroker)))
 			requireScriptShowsTheBug(t, step)
@@ -42,10 +42,6 @@ func TestBrokerGuide(t *testing.T) {
 		case mentions(recordInGuide): // see TestRecordGuide
 		case mentions("cleanup=compact"): // see TestKafkaIsSearchedForWhatCompactionForgets
 			requireProbeFlags(t, step.Text)
-		case mentions("go install"):
-			// This flag only saves time: the probe's tests build this release with it, so it is compiled once.
-			step.Text = strings.Replace(step.Text, "go install", "go install '"+suite.NATSCompilerFlag+"'", 1)
-			step.Follow(t, dir)
 		case mentions("git worktree"):
 			require.NotEqual(t, exitViolated, sampleSearch(t, step, checkout), "the branch equals its base")
 			require.FileExists(t, filepath.Join(checkout, "out", "probe.xml"))

@@ -74,15 +74,12 @@ func Program(t testing.TB, pkg string) string {
 
 const natsModule = "github.com/nats-io/nats-server/v2"
 
-// NATSCompilerFlag is the flag of go with which tests build a release of nats-server. Optimizing its
-// largest package would take longer than it saves.
-const NATSCompilerFlag = "-gcflags=" + natsModule + "/server=-N -l -dwarf=false"
-
 // NATSRelease builds a release of nats-server, such as 2.10.7, and returns the path of the program.
 func NATSRelease(t testing.TB, version string) string {
 	t.Helper()
 	dir := ToolPath("nats", version)
-	cmd := exec.Command("go", "install", NATSCompilerFlag, "-ldflags=-s -w", natsModule+"@v"+version)
+	const unoptimized = "-gcflags=" + natsModule + "/server=-N -l -dwarf=false" // optimizing takes longer than it saves
+	cmd := exec.Command("go", "install", unoptimized, "-ldflags=-s -w", natsModule+"@v"+version)
 	cmd.Env = append(os.Environ(), "GOBIN="+dir)
 	return buildOnce(t, filepath.Join(dir, "nats-server"), cmd)
 }

@@ -31,6 +31,7 @@ func TestOnlyIntactPaddingIsRemoved(t *testing.T) {
 func TestPaddingDoesNotCompress(t *testing.T) {
 	traffic := &Traffic{options: Options{PayloadBytes: 100_000}}
 	both := []byte(traffic.pad("m1") + traffic.pad("m2"))
+	//lint:ignore SA1019 NATS compresses with S2.
 	require.GreaterOrEqual(t, len(s2.EncodeBest(nil, both)), len(both)*99/100)
 }
 

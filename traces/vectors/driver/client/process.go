@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	jsonv1 "encoding/json"
 	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
@@ -154,7 +153,7 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 }
 
 // inOnePass has the rules of encoding/json, but does not validate a text before it decodes it.
-var inOnePass = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+var inOnePass = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
 
 // decode reads the view of a filling several times as fast as encoding/json, and gives the same errors.
 func decode(line []byte) (reply adapter.Reply, err error) {
@@ -162,7 +161,7 @@ func decode(line []byte) (reply adapter.Reply, err error) {
 		return reply, nil
 	}
 	reply = adapter.Reply{}
-	err = jsonv1.Unmarshal(line, &reply)
+	err = json.Unmarshal(line, &reply)
 	return reply, err
 }
 
