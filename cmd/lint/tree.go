@@ -16,7 +16,7 @@ import (
 // topLevel are the only names that may stand at the root of the tree.
 var topLevel = map[string]bool{
 	"README.md": true, "ARCHITECTURE.md": true, "LICENSE": true, "Makefile": true,
-	"go.mod": true, "go.sum": true, ".gitignore": true, ".gitattributes": true,
+	"go.mod": true, "go.sum": true, ".gitignore": true, ".gitattributes": true, ".python-version": true,
 	".ci": true, ".vscode": true, "docs": true, "spec": true, "model": true, "impl": true,
 	"linearizability": true, "traces": true, "cmd": true, "internal": true,
 }
