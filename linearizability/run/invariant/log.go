@@ -221,7 +221,7 @@ func (c *Checker) materialized(p *reference, r *replicaState, e *observe.Event) 
 func (c *Checker) duplicate(p *reference, r *replicaState, e *observe.Event) {
 	c.checkOrder(p, r, e)
 	f := p.opRecord(e.Op)
-	now := state{p.ops[e.Op-1].after.gen, e.Start, e.End} // the event names the intent's generation
+	now := state{r.gen, e.Start, e.End} // the event names the intent's generation
 	if before := p.ops[e.Op-1]; before.did.kind != "" && (before.after.start != now.start || before.after.end != now.end) {
 		c.report(p, e.Replica, "RetryIdempotent", "repeated-purge-has-effect",
 			"op %d is a repeated or refused purge, but the offsets are [%d, %d) after it, and replica %d had [%d, %d) before it",
