@@ -1,6 +1,7 @@
 package crashfs
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"runtime"
 	"testing"
@@ -80,7 +81,7 @@ func TestMemory(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		d := New()
 		fs := d.FS()
-		p := make([]byte, 200)
+		p := bytes.Repeat([]byte("x"), 200) // a Disk does not store zeros
 		total := 0
 		for i := range 16 {
 			f, err := fs.Create("t", string(rune('a'+i)))
@@ -96,7 +97,7 @@ func TestMemory(t *testing.T) {
 		}
 		runtime.GC()
 		runtime.ReadMemStats(&after)
-		if ratio := float64(after.HeapAlloc-before.HeapAlloc) / float64(total); ratio > 2 {
+		if ratio := (float64(after.HeapAlloc) - float64(before.HeapAlloc)) / float64(total); ratio < 1 || ratio > 2 {
 			t.Errorf("sync %v: memory is %.2f times the files", sync, ratio)
 		} else {
 			t.Logf("sync %v: memory is %.2f times the files", sync, ratio)
