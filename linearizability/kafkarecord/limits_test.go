@@ -2,6 +2,7 @@ package kafkarecord
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -219,4 +220,10 @@ func TestCommitMayExpireOnlyAfterItsRetentionTime(t *testing.T) {
 		s.wait(time.Second)
 		s.a.readCommit(false, -1)
 	})
+}
+
+func TestReplyWithAnOversizedStringIsNotEncoded(t *testing.T) {
+	reply := &kmsg.MetadataResponse{Version: 9, ClusterID: new(strings.Repeat("c", 1<<15))}
+	_, err := encodeReply(make([]byte, 9), reply)
+	require.ErrorContains(t, err, "a string in a reply to Metadata is longer than the protocol allows")
 }
