@@ -142,6 +142,7 @@ func TestExploredRegressions(t *testing.T) {
 		"a re-created partition stalls beside a full replica":                         {Seed: 4495053, Explore: true},
 		"the journal's copy of discarded messages takes the room of the others":       {Seed: 4575530, Explore: true},
 		"a repeated purge follows one that a crash kept from being reported":          {Seed: 7149290, Explore: true},
+		"a failed write leaves the batch of an append that a discard then skips":      {Seed: 8130334, Explore: true},
 		"the leader has compacted the next op of a full follower":                     smallDisks(6801337),
 		"a leader without room refuses requests":                                      smallDisks(6804392),
 		"a disk shrinks below its reserve":                                            smallDisks(6805995),

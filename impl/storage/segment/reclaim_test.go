@@ -45,3 +45,31 @@ func TestAppendAfterAFailedRemovalOfTheLastFile(t *testing.T) {
 		}
 	}
 }
+
+// A write that reports an error may have stored its batch, which a restart then finds.
+func TestSkipDeletesTheBatchOfAFailedAppend(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		failure := faultfs.New(faultfs.FailAfter)
+		failure.Label = "segment.roll.write"
+		o := options(faultfs.NewSet(failure).Wrap(newDisk(t).FS()))
+		l, _, err := Open(o)
+		require.NoError(t, err)
+		require.ErrorIs(t, l.Append(2, 0, 2, payloads(2, 3)), faultfs.ErrInjected)
+		if restart {
+			l, _, err = Open(o)
+			require.NoError(t, err)
+			require.True(t, l.Replaying())
+		}
+
+		l.Skip(3, 2)
+		require.NoError(t, l.Passed(2))
+		require.NoError(t, l.Append(3, 3, 3, payloads(3, 1)))
+		for more := true; more; {
+			more, err = l.Reclaim(3)
+			require.NoError(t, err)
+		}
+		bases, err := l.list()
+		require.NoError(t, err)
+		require.Equal(t, []op.Offset{3}, bases, "restart %v", restart)
+	}
+}

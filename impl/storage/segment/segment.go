@@ -150,6 +150,8 @@ type Log struct {
 	newName bool // a name in the directory may not be durable
 	failed  error
 	buf     []byte
+
+	rollFailed bool // a file that begins at end may exist, although it is not among files
 }
 
 // LastOp returns the highest op number among the batches on disk that are newer than the checkpoint,
@@ -197,6 +199,7 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 // begin stores a batch in a new file.
 func (l *Log) begin(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error {
 	f := &file{name: l.name(base), base: base, end: base, size: fileHeader}
+	l.rollFailed = true
 	h, err := l.o.FS.Create("segment.roll.create", f.name)
 	if err != nil {
 		return fmt.Errorf("segment: begin %s: %w", f.name, err)
@@ -229,12 +232,17 @@ func (l *Log) Replaying() bool { return len(l.ahead) > 0 }
 
 // Skip continues the log at a later end offset, without storing the messages before it. ts is the timestamp of
 // the last of those. Every file then awaits removal, so a checkpoint must have deleted all their messages.
+// A failed append may have left a batch behind, and Open may have found it. That batch is deleted too.
 func (l *Log) Skip(end op.Offset, ts op.Timestamp) {
 	for _, f := range l.files {
 		l.below = append(l.below, f.base)
 	}
+	if l.rollFailed && !slices.Contains(l.below, l.end) {
+		l.below = append(l.below, l.end)
+	}
 	l.Close()
 	l.end, l.ts = end, ts
+	l.ahead, l.lastOp, l.rollFailed = nil, 0, false
 }
 
 // stored updates f and its index after a batch of count messages was appended.
@@ -245,7 +253,7 @@ func (l *Log) stored(f *file, n op.Number, ts op.Timestamp, count int, b []byte)
 	f.end += op.Offset(count)
 	f.ts, f.op = ts, n
 	f.dirty = true
-	l.end, l.ts, l.lastOp = f.end, ts, n
+	l.end, l.ts, l.lastOp, l.rollFailed = f.end, ts, n, false
 }
 
 func (f *file) summary() summary {

@@ -23,13 +23,13 @@ func (e *Engine) Skip(n op.Number, eff engine.Effect) error {
 	if e.cp.Start < e.cp.End {
 		panic(fmt.Sprintf("engine: cannot skip op %d, because the checkpoint needs the offsets %d to %d", n, e.cp.Start, e.cp.End))
 	}
+	after := e.facts
+	after.Take(n, eff)
+	after.Start = after.End
+	e.msgs.segs.Skip(after.End, eff.Timestamp)
 	if err := e.Apply(n, engine.Effect{}); err != nil {
 		return err
 	}
-	f := &e.facts
-	f.Take(n, eff)
-	f.Start = f.End
-	e.msgs.segs.Skip(f.End, eff.Timestamp)
-	e.unclaimed = true
+	e.facts, e.unclaimed = after, true
 	return nil
 }
