@@ -94,9 +94,11 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 			f.Class = before[0].Class
 		}
 		f.Note = fmt.Sprintf("%s%s had not taken effect, %s; if it had, %s", ifNot, v.Ops[purge].F, without, afterwards)
+		// A purge that is acknowledged after the read takes effect in any case, so later signs of it show no order.
+		later := v.Ops[purge].Outcome == operation.Answered && v.Ops[purge].Return > v.Ops[read].Return
 		if v.WasBeingPurged(&before[0]) {
 			f.Class = broker.PartialPurge
-		} else if after[0].Class != "" && v.othersSupport(applied, &after[0]) && !v.othersSupport(skipped, &before[0]) {
+		} else if after[0].Class != "" && !later && v.othersSupport(applied, &after[0]) && !v.othersSupport(skipped, &before[0]) {
 			f.Class, f.Note = after[0].Class, fmt.Sprintf("%s; the other replies show that the %s took effect", afterwards, v.Ops[purge].F)
 		}
 		break

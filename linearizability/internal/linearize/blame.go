@@ -45,12 +45,12 @@ func beforeRules(ctx context.Context, p *problem.Partition) (earliest Violation,
 }
 
 // earliestDeadEnd returns the point at which the history before a dead end fails, or else that dead end. A search may
-// refute the log's own reads before it looks at a consumer. The next round erases those reads, and under the allowance
-// retention they are the only evidence against an earlier reply to that consumer.
+// refute the log's own reads before it looks at a consumer. The next round erases those reads, and if the broker removes
+// messages by itself, they are the only evidence against an earlier reply to that consumer.
 func earliestDeadEnd(ctx context.Context, p *problem.Partition, deadEnd broker.Violation) broker.Violation {
 	rules := p.Rules
 	rules.Complete, rules.ReadsEverything = false, false
-	for round := 0; round < maxRounds && p.Retention && len(p.Violations) == 0; round++ {
+	for round := 0; round < maxRounds && p.RemovesByItself() && len(p.Violations) == 0; round++ {
 		earlier, ok := deadEndOf(ctx, problem.New(rules, until(p.Ops, p.Ops[decisive(&deadEnd)].Call-1)))
 		if !ok {
 			break
