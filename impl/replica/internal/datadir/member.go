@@ -131,6 +131,11 @@ func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	if was.Joining && !was.Evidence.Intact {
 		e.Intact = false // the machine has lost its own log, and this one is an unfinished copy
 	}
+	if e == (Evidence{}) {
+		if err := d.proveJournal(old); err != nil {
+			return err
+		}
+	}
 	next := Member{Joining: true, Kept: old, Evidence: e}
 	if was.Kept != "" && !e.Above(was.Evidence) {
 		next.Kept, next.Evidence = was.Kept, was.Evidence

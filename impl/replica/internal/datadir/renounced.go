@@ -5,6 +5,19 @@ import (
 	"purgelab/model/op"
 )
 
+// proveJournal marks the frames of a data directory's journal as fsynced, if that journal can be opened. Nothing else
+// records where a log ends that is set aside for corruption, so later damage to its last frame would pass for a torn write.
+func (d *Dir) proveJournal(name string) error {
+	if _, err := d.FS.List(d.journalPath(name)); err != nil {
+		return IOError(err)
+	}
+	jr, err := d.openJournal(d.journalPath(name))
+	if err == nil {
+		err = jr.Close()
+	}
+	return IOError(err)
+}
+
 // surveyKept describes the old log that this replica set aside when it gave up its previous Raft ID.
 //
 // If the reason was corruption, the old data is checked again, because the fault may have been
