@@ -30,6 +30,7 @@ type floor struct {
 type floors struct {
 	recorded []floor // by ascending generation
 	begun    floor   // of a reset that no replica has recorded yet; zero if there is none
+	begunBy  int     // the machine that chose begun
 }
 
 // gate describes the log entries that the simulator withholds from one replica.
@@ -80,10 +81,12 @@ func (k *floorKeeper) follow(e *observe.Event) {
 	switch e.Action {
 	case "ResetFrontier":
 		if _, known := f.next(e.Generation - 1); !known {
-			f.begun = floor{e.Generation, e.Op}
+			f.begun, f.begunBy = floor{e.Generation, e.Op}, e.Replica
 		}
 	case "BecomeLeader":
-		f.begun = floor{}
+		if e.Replica != f.begunBy { // a new leader may begin a reset before it reports its election
+			f.begun = floor{}
+		}
 	case "ResetRecord":
 		f.record(floor{e.Generation, e.Op})
 		if g := &k.machines[e.Replica].members[e.Partition].gate; g.last != nil {

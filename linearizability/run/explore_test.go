@@ -143,6 +143,8 @@ func TestExploredRegressions(t *testing.T) {
 		"the journal's copy of discarded messages takes the room of the others":       {Seed: 4575530, Explore: true},
 		"a repeated purge follows one that a crash kept from being reported":          {Seed: 7149290, Explore: true},
 		"a failed write leaves the batch of an append that a discard then skips":      {Seed: 8130334, Explore: true},
+		"the last frame of a journal that was set aside for corruption rots":          {Seed: 9026362, Explore: true},
+		"a leader begins a reset before it reports its election":                      {Seed: 9049554, Explore: true},
 		"the leader has compacted the next op of a full follower":                     smallDisks(6801337),
 		"a leader without room refuses requests":                                      smallDisks(6804392),
 		"a disk shrinks below its reserve":                                            smallDisks(6805995),
