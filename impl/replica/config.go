@@ -82,6 +82,9 @@ type Config struct {
 	// preallocates journal files at that size.
 	SegmentBytes, JournalBytes int
 	JournalRoom                bool
+	// NoIdleSync keeps an idle replica from fsyncing its journal. It is for replaying a behaviour of the
+	// specification, in which the passing of time makes nothing durable.
+	NoIdleSync bool
 	// BookmarkSlack is how many obsolete frames a bookmark log may hold, beyond one per bookmark,
 	// before a checkpoint rewrites it; 0 selects the default.
 	BookmarkSlack int

@@ -194,7 +194,7 @@ func (r *Replica) tick() error {
 	r.tickFetch()
 	r.tickOffers()
 	r.resumeCompaction()
-	if r.raft.stage != idle {
+	if r.raft.stage != idle || r.cfg.NoIdleSync {
 		return nil
 	}
 	return r.jr.Tick()

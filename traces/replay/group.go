@@ -142,7 +142,7 @@ func (m *member) Observe(e observe.Event) {
 func (m *member) config() replica.Config {
 	cfg := m.Machine.Config(0, m.g.incarnation, replica.Config{
 		Members: host.Members(len(m.g.members) - 1), Design: m.g.design, Variants: m.g.variants, Policy: m.g.policy, Base: m.base,
-		HeartbeatTicks: heartbeatTicks, CheckpointOps: 1 << 20, Sessions: 1, JournalBytes: journalBytes,
+		HeartbeatTicks: heartbeatTicks, CheckpointOps: 1 << 20, Sessions: 1, JournalBytes: journalBytes, NoIdleSync: true,
 		Rand: electionTimer(m.ID, uint64(m.Boots)), Sink: m, Defects: m.g.defects,
 	})
 	if m.g.transfers != nil {
