@@ -2,7 +2,6 @@ package traces
 
 import (
 	"context"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -31,8 +30,11 @@ func TestEnabledActions(t *testing.T) {
 	paths, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
 	tool := FindTLC(t)
-	own, err := fs.Sub(os.DirFS("../spec"), ModuleDir)
-	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("../spec", ModuleDir))))
+	const everyState = "---- MODULE TraceShortcut ----\nShortcut(next) == FALSE\nSteps(next) == next\n====\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "TraceShortcut.tla"), []byte(everyState), 0o666))
+	own := os.DirFS(dir)
 	v := &validator{tool: tool, o: Options{Spec: "../spec", Modules: own, Timeout: 5 * time.Minute}}
 	var jobs []*job
 	of, from := map[*traceModule]*design{}, map[*job]string{}

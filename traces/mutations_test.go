@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -225,6 +226,9 @@ func TestMutations(t *testing.T) {
 			outcome[of[k]] = "accepted"
 		default:
 			outcome[of[k]] = "undecided"
+			if strings.HasSuffix(rep.Reason, "has neither a Reply nor a NoReply") {
+				outcome[of[k]] = "incomplete"
+			}
 		}
 	}
 	table := outcomes{counts: map[string]map[string]int{}, kept: map[string]int{}, used: map[int]bool{}}
