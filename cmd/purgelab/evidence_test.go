@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 )
 
@@ -42,7 +44,7 @@ func readEvidence(page string) (out []evidence) {
 	return out
 }
 
-// reproduces runs the command and reports whether it violates the property.
+// reproduces runs the command and reports whether it violates the property, also if the policy gives that up.
 func (e evidence) reproduces(t *testing.T) bool {
 	var out bytes.Buffer
 	execute(context.Background(), append(strings.Fields(e.command), "--json"), &out, io.Discard)
@@ -53,7 +55,7 @@ func (e evidence) reproduces(t *testing.T) bool {
 			return x.Verdict == verdict.Fail
 		}
 	}
-	return false
+	return slices.ContainsFunc(rec.Waived, func(v invariant.Violation) bool { return v.Property == e.property })
 }
 
 // TestEvidence renders the embedded guarantee matrix outside the checkout, and runs a sample of the
