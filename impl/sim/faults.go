@@ -115,8 +115,8 @@ func (f *Faults) settling(h int) bool {
 			if v := s.Replica.View(); v.Joining || v.Sealed || v.Copying {
 				return true
 			}
-		} else if s.unsettled && f.o.Replicas == 1 {
-			return true // the replica is down, and its disk is the only copy
+		} else if s.unsettled {
+			return true // the replica is down, and may have no log that counts
 		}
 	}
 	return false
