@@ -44,8 +44,7 @@ func (f *Failure) withOnly(cause *Failure) (scripts []*script.Script) {
 	if len(needed) > 0 {
 		needed = append(needed, adapter.PayloadBytes.Name)
 	}
-	for _, latest := range []bool{true, false} {
-		matched := f.match(cause, latest)
+	for _, matched := range f.matches(cause) {
 		s := f.Keep(func(i int) bool {
 			return !isChange(kinds[i]) || slices.Contains(matched, i) || cause.absorbs(&f.Steps[i])
 		})
@@ -56,11 +55,33 @@ func (f *Failure) withOnly(cause *Failure) (scripts []*script.Script) {
 		if cause.Nodes == 1 {
 			s = cmp.Or(s.OnOneNode(), s)
 		}
-		if len(scripts) == 0 || scripts[0].Key() != s.Key() {
+		if !slices.ContainsFunc(scripts, func(other *script.Script) bool { return other.Key() == s.Key() }) {
 			scripts = append(scripts, s)
 		}
 	}
 	return scripts
+}
+
+// maxMatches bounds the replays with which a failure is reduced to one cause.
+const maxMatches = 6
+
+// matches returns ways in which steps of f can stand for the cause's: the latest steps, the earliest, and then the earliest
+// with one request replaced by a later one of its kind. Only one of three consumers may have the filter that a bug needs.
+func (f *Failure) matches(cause *Failure) [][]int {
+	kinds, earliest := f.Kinds(), f.match(cause, false)
+	all := [][]int{f.match(cause, true), earliest}
+	for n, first := range earliest {
+		end := len(kinds)
+		if n+1 < len(earliest) {
+			end = earliest[n+1]
+		}
+		for i := first + 1; i < end && len(all) < maxMatches; i++ {
+			if isChange(kinds[i]) && kinds[i] == kinds[first] {
+				all = append(all, slices.Replace(slices.Clone(earliest), n, n+1, i))
+			}
+		}
+	}
+	return all
 }
 
 // Without returns f's script without the cause. If that script fails too, the cause has hidden another bug.

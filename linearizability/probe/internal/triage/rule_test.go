@@ -1,6 +1,7 @@
 package triage
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -212,4 +213,15 @@ func TestDifferentRacesDoNotResembleEachOther(t *testing.T) {
 		}
 	}
 	require.Equal(t, failure(t, held+"purge; append m2").Description(), failure(t, held+"delete-message at=m1; read").Description())
+}
+
+func TestReducedScriptsKeepEachOfSeveralPulls(t *testing.T) {
+	const pull = "poll key=consumer-%d max=1 strategy=next"
+	f := failure(t, lost+fmt.Sprintf("append m1; "+pull+"; "+pull+"; "+pull+"; purge", 1, 2, 3))
+	var kept []string
+	for _, s := range f.Reduced(failure(t, lost+fmt.Sprintf("append m1; "+pull+"; purge", 1))) {
+		require.Len(t, s.Steps, 3)
+		kept = append(kept, s.Lines()[1])
+	}
+	require.Equal(t, []string{fmt.Sprintf(pull, 3), fmt.Sprintf(pull, 1), fmt.Sprintf(pull, 2)}, kept)
 }
