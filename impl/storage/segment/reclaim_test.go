@@ -61,7 +61,7 @@ func TestSkipDeletesTheBatchOfAFailedAppend(t *testing.T) {
 			require.True(t, l.Replaying())
 		}
 
-		l.Skip(3, 2)
+		l.SkipTo(3, 2)
 		require.NoError(t, l.Passed(2))
 		require.NoError(t, l.Append(3, 3, 3, payloads(3, 1)))
 		for more := true; more; {

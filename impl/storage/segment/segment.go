@@ -230,10 +230,10 @@ func (l *Log) begin(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.
 // Replaying reports whether Open has found batches whose ops have not been applied again.
 func (l *Log) Replaying() bool { return len(l.ahead) > 0 }
 
-// Skip continues the log at a later end offset, without storing the messages before it. ts is the timestamp of
+// SkipTo continues the log at a later end offset, without storing the messages before it. ts is the timestamp of
 // the last of those. Every file then awaits removal, so a checkpoint must have deleted all their messages.
 // A failed append may have left a batch behind, and Open may have found it. That batch is deleted too.
-func (l *Log) Skip(end op.Offset, ts op.Timestamp) {
+func (l *Log) SkipTo(end op.Offset, ts op.Timestamp) {
 	for _, f := range l.files {
 		l.below = append(l.below, f.base)
 	}

@@ -26,7 +26,7 @@ func (e *Engine) Skip(n op.Number, eff engine.Effect) error {
 	after := e.facts
 	after.Take(n, eff)
 	after.Start = after.End
-	e.msgs.segs.Skip(after.End, eff.Timestamp)
+	e.msgs.segs.SkipTo(after.End, eff.Timestamp)
 	if err := e.Apply(n, engine.Effect{}); err != nil {
 		return err
 	}
