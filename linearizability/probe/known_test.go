@@ -17,6 +17,7 @@ import (
 	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -102,6 +103,44 @@ func TestSweepLooksPastAKnownBug(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, r.Known, 1)
 			require.Equal(t, want, r.Verdict, titles(r.Groups))
+		})
+	}
+}
+
+// The mock ignores keep after a pull, depending on two earlier purges. Shrinking cannot remove either alone, so it keeps both.
+func TestKnownBugIsExcusedWithStepsThatShrinkingHasLeft(t *testing.T) {
+	const pull = "poll key=consumer-1 max=1 strategy=next"
+	for name, c := range map[string]struct {
+		ignoresKeep func(bySubject, bySequence bool) bool
+		want        verdict.Verdict
+	}{
+		"the purges cancel each other": {func(bySubject, bySequence bool) bool { return bySubject == bySequence }, verdict.Pass},
+		"the bug needs both purges":    {func(bySubject, bySequence bool) bool { return bySubject && bySequence }, verdict.Fail},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := mockTarget(t)
+			changeTarget(&o, func(target *adapter.Target) {
+				target.Open = func(adapter.Config) (adapter.Broker, error) {
+					stream := &mockStream{mock: mock{Profile: subjectProfile()}}
+					var pulled, bySubject, bySequence bool
+					serve := func(connection int, o *operation.Op) (operation.Answer, error) {
+						pulled = pulled || o.F == operation.Poll && o.Ask.Strategy == op.Next
+						bySubject = bySubject || o.Removes() && o.Ask.Subject != ""
+						bySequence = bySequence || o.Removes() && o.Ask.At != nil
+						if o.Ask.Keep != nil && pulled && c.ignoresKeep(bySubject, bySequence) {
+							stream.quirks = []string{"ignores-keep"}
+						}
+						return stream.do(connection, o)
+					}
+					return &mockBroker{profile: stream.Profile, do: serve}, nil
+				}
+			})
+			o.Replay = workload(t, "purge subject=b\nappend m1\n"+pull+"\npurge at=m1\npurge keep=1")
+			known := knownDirectory(t, "lost append, wrong purge count", "append m1\n"+pull+"\npurge keep=1")
+			w := Sweep{Options: o, From: 1, To: 1, Known: known}
+			r, err := w.Run(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, c.want, r.Verdict, titles(r.Groups))
 		})
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/outcome"
-	"purgelab/linearizability/probe/internal/triage"
 )
 
 const (
@@ -68,12 +67,14 @@ func (j *Judge) recognize(ctx context.Context, q *inquiry) {
 		return
 	}
 	shrunk := *s.Suspect
-	if shrunk.Shrunk = j.Shrink(ctx, ctx, s.Suspect); ctx.Err() != nil || shrunk.Shrunk == nil {
+	shrunk.Shrunk = j.Shrink(ctx, ctx, s.Suspect)
+	as := j.knownAs(ctx, shrunk.Shrunk)
+	if ctx.Err() != nil || shrunk.Shrunk == nil {
 		q.open, q.unclear = q.open[1:], s.Violation.Reason+"; "+baseline.Unfinished
 		return
 	}
 	s.Suspect, s.mayBeKnown = &shrunk, false
-	if as := triage.Recognize(j.precedents.known, shrunk.Shrunk.Failure); as != nil {
+	if len(as) > 0 {
 		s.cause = &cause{shrunk.Shrunk.Failure, as}
 		j.precedents.addCauses(s.cause, &cause{s.Failure, as})
 	} else {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"context"
 	"slices"
 	"sync"
 
@@ -73,6 +74,24 @@ func (p *Precedents) similarTo(f *triage.Failure, anyRead bool) *reduce.Preceden
 	return nil
 }
 
+// knownAs returns the known scripts that describe a shrunk failure, which may be nil. Shrinking can leave a needless
+// step, so a script that contains a known one counts too, if it still fails with only that script's steps.
+func (j *Judge) knownAs(ctx context.Context, shrunk *reduce.Shrunk) (as []*triage.Known) {
+	if shrunk == nil {
+		return nil
+	}
+	as = triage.Recognize(j.precedents.known, shrunk.Failure)
+	if as != nil || shrunk.Reproduced == 0 { // a replay could meet the known bug in place of one that never repeats
+		return as
+	}
+	j.WithControls(ctx, func(controls *reduce.Controls) {
+		as = slices.DeleteFunc(slices.Clone(j.precedents.known), func(k *triage.Known) bool {
+			return triage.Compare(&k.Failure, shrunk.Failure) != triage.Contains || controls.FailsWithOnly(shrunk.Failure, &k.Failure) != reduce.Yes
+		})
+	})
+	return as
+}
+
 // excuse removes the violations that a known cause explains. The script must still fail with only the cause's steps,
 // and must run to its end without them. If it then fails, those violations take the place of the known one.
 func (j *Judge) excuse(q *inquiry, controls *reduce.Controls) {
@@ -103,7 +122,7 @@ func (j *Judge) causeOf(s *suspect, controls *reduce.Controls) (_ *cause, hidden
 		if relation := triage.Compare(c.Failure, s.Failure); s.cause == nil && relation != triage.Same {
 			if relation == triage.Different {
 				continue
-			} else if suffices = controls.FailsWithOnly(s.Suspect, c.Failure); suffices == reduce.No {
+			} else if suffices = controls.FailsWithOnly(s.Failure, c.Failure); suffices == reduce.No {
 				continue
 			}
 		}

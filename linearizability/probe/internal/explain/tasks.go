@@ -145,7 +145,7 @@ func findingOf(s *reduce.Suspect, causes []cause, controls *reduce.Controls) *gr
 		if relation == triage.Same || !c.finding.Reproduced() || c.finding.Attempts > 1 || baseline.OfEnding(s.Harm()) {
 			return c.finding
 		}
-		switch controls.FailsWithOnly(s, c.Failure) {
+		switch controls.FailsWithOnly(s.Failure, c.Failure) {
 		case reduce.Yes:
 			return c.finding
 		case reduce.Pending:

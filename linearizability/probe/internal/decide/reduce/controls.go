@@ -79,12 +79,12 @@ func (c *control) take(run *baseline.Compared) {
 	}
 }
 
-// FailsWithOnly says whether a suspect's script does its harm with only the steps of a cause that it contains.
-func (c *Controls) FailsWithOnly(s *Suspect, cause *triage.Failure) (a Answer) {
+// FailsWithOnly says whether a failure's script does its harm with only the steps of a cause that it contains.
+func (c *Controls) FailsWithOnly(f, cause *triage.Failure) (a Answer) {
 	var open []*control
-	for _, reduced := range s.Reduced(cause) {
+	for _, reduced := range f.Reduced(cause) {
 		switch control := c.find(reduced); {
-		case control.failed != nil && triage.Shows(control.failed.Classes(), s.Classes[0]):
+		case control.failed != nil && triage.Shows(control.failed.Classes(), f.Classes[0]):
 			return Yes
 		case control.runs < min(max(cause.Attempts, minRuns), maxRuns):
 			open = append(open, control)
