@@ -105,7 +105,12 @@ func (f *Faults) ShrinkDisks(bytes []int64) {
 // EnlargeDisks gives every disk room for all that a run writes.
 func (f *Faults) EnlargeDisks() {
 	for _, id := range host.Members(f.o.Replicas) {
-		v := f.machines[id].volume
+		f.machines[id].enlargeDisk()
+	}
+}
+
+func (m *machine) enlargeDisk() {
+	if v := m.volume; v != nil {
 		v.Total, v.Others = largeDiskBytes, 0
 		v.Apply()
 	}

@@ -53,7 +53,7 @@ func (f *Faults) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 		}
 	}
 	m.foreign = m.Disk.Clone()
-	f.emptyDisk(m, ofPartitions)
+	f.detachDataDisk(m)
 	for _, h := range used {
 		dir := f.runningShard(m, h).dir()
 		d, err := f.usedBy(m, h, whose, dir)
@@ -79,7 +79,7 @@ func (f *Faults) ownDisk(m *machine, down int64) {
 		f.power.down(m, true)
 		f.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 	}
-	f.emptyDisk(m, ofPartitions)
+	f.detachDataDisk(m)
 	own := m.foreign.FS()
 	names, err := own.List(".")
 	for _, name := range names {
@@ -92,6 +92,13 @@ func (f *Faults) ownDisk(m *machine, down int64) {
 	}
 	f.syncRoot(m)
 	m.foreign = nil
+}
+
+// detachDataDisk makes way for the files of another disk. They come with that disk, so they always fit, whatever
+// space another program has taken on this one.
+func (f *Faults) detachDataDisk(m *machine) {
+	f.emptyDisk(m, ofPartitions)
+	m.enlargeDisk()
 }
 
 // usedBy builds the disk for a fault that attaches the wrong disk to machine m. The disk holds the

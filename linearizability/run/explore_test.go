@@ -146,6 +146,7 @@ func TestExploredRegressions(t *testing.T) {
 		"the last frame of a journal that was set aside for corruption rots":          {Seed: 9026362, Explore: true},
 		"a leader begins a reset before it reports its election":                      {Seed: 9049554, Explore: true},
 		"a replica is down before it has copied the log that it inherits":             {Seed: 10152566, Explore: true},
+		"another program takes the free space while a foreign disk is attached":       {Seed: 10210203, Explore: true},
 		"the leader has compacted the next op of a full follower":                     smallDisks(6801337),
 		"a leader without room refuses requests":                                      smallDisks(6804392),
 		"a disk shrinks below its reserve":                                            smallDisks(6805995),
