@@ -283,3 +283,11 @@ func TestCauseExplainsAnEarlierGapThatDependsOnIt(t *testing.T) {
 	require.Contains(t, r.Violated(), "Linearizable")
 	require.True(t, r.Expected())
 }
+
+// One reset carries out two purges. Only the first is acknowledged, and a new leader that knows of neither serves their messages.
+func TestCauseExplainsAGenerationThatEveryReplicaSkips(t *testing.T) {
+	r, err := Run(t.Context(), Settings{Seed: 10672780, Explore: true})
+	require.NoError(t, err)
+	require.Equal(t, "floors-differ", r.Causes["AckedRemovalStays"])
+	require.True(t, r.Expected())
+}

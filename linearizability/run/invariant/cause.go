@@ -137,6 +137,9 @@ func (c *Checker) explain(f *finding) string {
 			continue
 		}
 		whole := scope{cause: cause, partition: f.Partition, gen: f.Generation}
+		if cause.ofFloors() && c.resets != nil {
+			whole.gen = c.resets[f.Partition].resetFor(f.Generation)
+		}
 		bookmark := scope{cause, f.Partition, f.Generation, f.key, f.Trial != ""}
 		if c.present(whole, f.At) || c.present(bookmark, f.At) {
 			return cause.Name

@@ -205,6 +205,21 @@ func (a *resetPart) someFloors() map[op.Generation]op.Number {
 	return floors
 }
 
+// resetFor returns the generation of the reset that has carried out the purge to generation g. That is a later one if
+// every replica has skipped g, because it learned of two purges at once.
+func (a *resetPart) resetFor(g op.Generation) op.Generation {
+	var candidates []op.Generation
+	for _, x := range a.chosen {
+		if x.gen == g || x.from < g && g < x.gen {
+			candidates = append(candidates, x.gen)
+		}
+	}
+	if len(candidates) == 0 {
+		return g
+	}
+	return slices.Min(candidates)
+}
+
 // compareFloors looks for the causes floorsDiffer and floorAhead in each generation. They count from the first reset to
 // that generation. Replicas choose their floors at different times, so the result is final only at the end of the run.
 func (c *Checker) compareFloors(p *reference) {

@@ -90,6 +90,29 @@ func TestViolationIsExpectedOnlyAfterItsCause(t *testing.T) {
 	}
 }
 
+func TestSkippedGenerationHasTheCauseOfItsReset(t *testing.T) {
+	c := New(2, 1, 1)
+	c.Design(replica.ResetRecord)
+	for _, reset := range []struct {
+		gen    op.Generation
+		floors []op.Number
+	}{{2, []op.Number{5, 5}}, {4, []op.Number{7, 8}}, {6, []op.Number{9, 9}}} {
+		for i, floor := range reset.floors {
+			for _, action := range []observe.Action{"SyncSegments", "ResetRecord"} {
+				c.Observe(observe.Event{Time: 10, Replica: i + 1, Action: action, Generation: reset.gen, Op: floor})
+			}
+		}
+	}
+	c.findCauses()
+	var explained []op.Generation
+	for g := range op.Generation(8) {
+		if c.explain(&finding{Violation: Violation{Check: "removed-message-returned", Generation: g, At: 20}}) != "" {
+			explained = append(explained, g)
+		}
+	}
+	require.Equal(t, []op.Generation{3, 4}, explained)
+}
+
 func TestFloorBeyondTheJournalExcusesNothing(t *testing.T) {
 	for floor, want := range map[op.Number]string{6: "floors-differ", 7: ""} {
 		c := New(3, 1, 1)
