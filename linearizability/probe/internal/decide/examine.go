@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/outcome"
+	"purgelab/linearizability/probe/internal/triage"
 )
 
 const (
@@ -74,10 +75,13 @@ func (j *Judge) recognize(ctx context.Context, q *inquiry) {
 		return
 	}
 	s.Suspect, s.mayBeKnown = &shrunk, false
-	if len(as) > 0 {
+	switch {
+	case len(as) == 0:
+		j.precedents.addNew(s.Suspect, j.Workloads)
+	case triage.Compare(&as[0].Failure, shrunk.Shrunk.Failure) == triage.Same:
 		s.cause = &cause{shrunk.Shrunk.Failure, as}
 		j.precedents.addCauses(s.cause, &cause{s.Failure, as})
-	} else {
-		j.precedents.addNew(s.Suspect, j.Workloads)
+	default: // the further steps may belong to another bug, so the replay without the cause must keep them
+		s.cause = &cause{&as[0].Failure, as}
 	}
 }
