@@ -107,36 +107,51 @@ func TestSweepLooksPastAKnownBug(t *testing.T) {
 	}
 }
 
-// The mock ignores keep after a pull, depending on two earlier purges. Shrinking cannot remove either alone, so it keeps both.
+// The mock loses its messages after a pull and a purge with keep, depending on two further purges. Shrinking cannot
+// remove either alone, so it keeps both.
 func TestKnownBugIsExcusedWithStepsThatShrinkingHasLeft(t *testing.T) {
 	const pull = "poll key=consumer-1 max=1 strategy=next"
+	type state struct{ bySubject, bySequence, firstBroker bool }
+	cancel := func(s state) bool { return s.bySubject == s.bySequence }
+	both := func(s state) bool { return s.bySubject && s.bySequence }
+	never := func(state) bool { return false }
 	for name, c := range map[string]struct {
-		ignoresKeep func(bySubject, bySequence bool) bool
-		want        verdict.Verdict
+		losesMessages, altersMessage func(state) bool
+		want                         verdict.Verdict
 	}{
-		"the purges cancel each other": {func(bySubject, bySequence bool) bool { return bySubject == bySequence }, verdict.Pass},
-		"the bug needs both purges":    {func(bySubject, bySequence bool) bool { return bySubject && bySequence }, verdict.Fail},
+		"the purges cancel each other":              {cancel, never, verdict.Pass},
+		"the bug needs both purges":                 {both, never, verdict.Fail},
+		"it hides a bug that needs both purges":     {cancel, both, verdict.Fail},
+		"a failure after both purges never repeats": {func(s state) bool { return cancel(s) && (s.firstBroker || !both(s)) }, never, verdict.Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := mockTarget(t)
+			var opened atomic.Bool
 			changeTarget(&o, func(target *adapter.Target) {
 				target.Open = func(adapter.Config) (adapter.Broker, error) {
 					stream := &mockStream{mock: mock{Profile: subjectProfile()}}
-					var pulled, bySubject, bySequence bool
+					s := state{firstBroker: !opened.Swap(true)}
+					var pulled, kept bool
 					serve := func(connection int, o *operation.Op) (operation.Answer, error) {
 						pulled = pulled || o.F == operation.Poll && o.Ask.Strategy == op.Next
-						bySubject = bySubject || o.Removes() && o.Ask.Subject != ""
-						bySequence = bySequence || o.Removes() && o.Ask.At != nil
-						if o.Ask.Keep != nil && pulled && c.ignoresKeep(bySubject, bySequence) {
-							stream.quirks = []string{"ignores-keep"}
+						s.bySubject = s.bySubject || o.Removes() && o.Ask.Subject != ""
+						s.bySequence = s.bySequence || o.Removes() && o.Ask.At != nil
+						kept = kept || pulled && o.Ask.Keep != nil
+						if kept && !o.Removes() && c.losesMessages(s) {
+							stream.live, kept = nil, false
 						}
-						return stream.do(connection, o)
+						answer, err := stream.do(connection, o)
+						readsFirst := o.Ask.Strategy != op.Next && len(answer.Records) > 0 && answer.Records[0].At.Offset == 1
+						if readsFirst && c.altersMessage(s) {
+							answer.Records[0].Payload = "altered"
+						}
+						return answer, err
 					}
 					return &mockBroker{profile: stream.Profile, do: serve}, nil
 				}
 			})
-			o.Replay = workload(t, "purge subject=b\nappend m1\n"+pull+"\npurge at=m1\npurge keep=1")
-			known := knownDirectory(t, "lost append, wrong purge count", "append m1\n"+pull+"\npurge keep=1")
+			o.Replay = workload(t, "purge subject=b\nappend m1\n"+pull+"\npurge keep=1\npurge at=m1")
+			known := knownDirectory(t, "lost append", "append m1\n"+pull+"\npurge keep=1")
 			w := Sweep{Options: o, From: 1, To: 1, Known: known}
 			r, err := w.Run(t.Context())
 			require.NoError(t, err)
