@@ -286,7 +286,7 @@ func TestRaftLog(t *testing.T) {
 	// Cargo writes a lock file, so it runs on a copy.
 	crate, target := t.TempDir(), suite.ToolPath("raft-log")
 	require.NoError(t, os.CopyFS(crate, os.DirFS("testdata/raft-log")))
-	cargo(t, crate, "cargo", "build", "--target-dir", target)
+	outputIn(t, crate, "cargo", "build", "--target-dir", target)
 
 	raftLog := realLog{
 		sample:    []int{1, 2, 10},

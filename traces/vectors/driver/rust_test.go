@@ -15,11 +15,11 @@ import (
 	"purgelab/traces/vectors/driver/play"
 )
 
-// cargo runs a command of Cargo or of the crate that must succeed, and returns its standard output.
-func cargo(t *testing.T, crate, program string, args ...string) string {
+// outputIn runs a program that must succeed in a directory, and returns its standard output.
+func outputIn(t *testing.T, dir, program string, args ...string) string {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Dir, cmd.Stderr = crate, &stderr
+	cmd.Dir, cmd.Stderr = dir, &stderr
 	out, err := cmd.Output()
 	require.NoError(t, err, "%v\n%s%s", cmd, out, &stderr)
 	return string(out)
@@ -56,9 +56,9 @@ func TestRustExample(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(crate, "Cargo.toml"), manifest, 0o666))
 
-	require.Contains(t, cargo(t, crate, "cargo", "test", "--test", "vectors"), "6 passed; 0 failed; 0 ignored")
-	require.Contains(t, cargo(t, crate, "cargo", "test", "--test", "evidence"), "1 passed; 0 failed; 0 ignored")
-	cargo(t, crate, "cargo", "clippy", "--all-targets", "--", "--deny", "warnings")
+	require.Contains(t, outputIn(t, crate, "cargo", "test", "--test", "vectors"), "6 passed; 0 failed; 0 ignored")
+	require.Contains(t, outputIn(t, crate, "cargo", "test", "--test", "evidence"), "1 passed; 0 failed; 0 ignored")
+	outputIn(t, crate, "cargo", "clippy", "--all-targets", "--", "--deny", "warnings")
 
 	// Both drivers must print the same table. Each row names the suite, and the example's options, bug and waivers.
 	for _, settings := range []string{
@@ -99,7 +99,7 @@ func TestRustExample(t *testing.T) {
 					command = append(command, word)
 				}
 			}
-			inRust := cargo(t, crate, filepath.Join(target, "debug", "table"), append([]string{dir}, words...)...)
+			inRust := outputIn(t, crate, filepath.Join(target, "debug", "table"), append([]string{dir}, words...)...)
 			report := runCommand(t, cases, options, command...)
 			// The last rows are failed-fsync and torn-writes, which only the driver's disk tests.
 			rows := tableRows(t, report.String())
