@@ -94,7 +94,7 @@ demo: tools ## proofs, models, fault-injected runs, traces and broker recordings
 
 # Package internal/suite assigns each test to a suite. Many tests wait for servers, so two more
 # packages run than there are cores, and the longest start first. make check runs vet.
-PACKAGES  = ./impl/storage/record ./linearizability/probe ./cmd/purgelab ./...
+PACKAGES  = ./impl/storage/record ./linearizability/probe ./cmd/purgelab ./traces/vectors/driver ./...
 TESTFLAGS = -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2))
 SUITE     = $(GO) run ./cmd/internal/testsuite -except "$(EXCEPT)" -out "$(OUT)"
 
