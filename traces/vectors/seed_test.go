@@ -1,0 +1,3 @@
+package vectors
+
+import _ "purgelab/internal/suite" // seeds the property tests
