@@ -379,10 +379,9 @@ func TestBadger(t *testing.T) {
 		largeSegments: true,
 		// Only its own compaction, which no call starts, unlinks a table.
 		keepsFiles: true,
-		// It stores each op to a mapping, so no fault falls in one.
-		untested:  []vectors.Guarantee{vectors.DurableRemoval, vectors.DurableAppends, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
-		whenFull:  []vectors.Guarantee{vectors.OpensWhenFull},
-		mapsHoles: true,
+		untested:   []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
+		whenFull:   []vectors.Guarantee{vectors.OpensWhenFull},
+		mapsHoles:  true,
 		// A thread flushes the memtable, so a failure may not recur, and then has no cause.
 		bugs: []recordedBug{{
 			row: `fails with "file does not exist for table`, shownBy: 1,

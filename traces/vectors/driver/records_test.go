@@ -116,15 +116,41 @@ func TestLongMessageBindsUnlessItIsRefused(t *testing.T) {
 	}
 }
 
-func TestDurabilityIsHeldOnlyAfterFaultsInItsCalls(t *testing.T) {
-	report := runRecordLog(t, "002", "memory-only", waiving())
-	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
-	require.Equal(t, play.NotTested, status(report, vectors.DurableAppends))
+// The hint gives each op a call, although that call stores nothing.
+func TestNothingIsHeldForALogThatStoresOutsideItsDirectory(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	for op, log := range map[vectors.Kind]struct {
+		command []string
+		runs    string
+	}{
+		vectors.Append:        {recordLog(t, "memory-only"), "delete-records-002"},
+		vectors.DeleteRecords: {recordLog(t, "start-in-memory writes-hint"), "delete-records-010"},
+		vectors.StoreBookmark: {recordLog(t, "bookmark-in-memory writes-hint"), "delete-records-010"},
+		vectors.Purge:         {pythonLog(t, "segments.py", "100000 purges purge-in-memory"), "purge-032"},
+	} {
+		t.Run(string(op), func(t *testing.T) {
+			report := runCommand(t, stored(t, log.runs), play.Options{Smoke: true, Waive: play.Waivable}, log.command...)
+			require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
+			require.Contains(t, report.String(), "the log shows the effect of "+string(op)+" on a copy of its directory")
+			for _, row := range report.Guarantees {
+				require.NotEqual(t, play.Held, row.Status, row.Guarantee)
+			}
+		})
+	}
+}
 
+func TestDurabilityIsHeldOnlyAfterFaultsInItsOp(t *testing.T) {
 	// Only the recovery of this case has faults.
-	report = runRecordLog(t, "013", "", waiving())
+	report := runRecordLog(t, "013", "", waiving())
 	require.Equal(t, play.NotTested, status(report, vectors.DurableAppends))
 	require.Equal(t, play.NotTested, status(report, vectors.DurableRemoval))
+
+	// An op of this log makes no call, unless one of its thread falls there.
+	for _, switches := range []string{"kills-only maps never-syncs", "kills-only maps never-syncs prepares-in-thread"} {
+		require.Equal(t, play.Held, status(runRecordLog(t, "002", switches, waiving()), vectors.DurableAppends), switches)
+		require.Equal(t, play.Held, status(runRecordLog(t, "010", switches, waiving()), vectors.DurableRemoval), switches)
+	}
 }
 
 func TestAcknowledgedDeletionBinds(t *testing.T) {

@@ -2,9 +2,8 @@ package fill
 
 import (
 	"context"
-	"slices"
 
-	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver/inject"
 )
 
@@ -12,8 +11,8 @@ import (
 
 // An Examination is what the driver has found out about a log apart from the cases.
 type Examination struct {
-	// StoresElsewhere is set if the log keeps messages outside its directory, where no fault reaches them.
-	StoresElsewhere bool
+	// StoredElsewhere, unless it is empty, is an op whose effect the log keeps outside its directory.
+	StoredElsewhere vectors.Kind
 	// Filling is nil if short messages fill a segment, or if the driver has filled none. Unfilled then says why not.
 	Filling  *Filling
 	Unfilled string
@@ -33,8 +32,8 @@ type Examination struct {
 func Examine(ctx context.Context, d *inject.Directory, suite string, segmentLimit int) Examination {
 	d.Begin(inject.Setup{})
 	w := writer{dir: d, ctx: ctx, suite: suite}
-	if w.storesElsewhere() {
-		return Examination{StoresElsewhere: true}
+	if op := w.storedElsewhere(); op != "" {
+		return Examination{StoredElsewhere: op}
 	}
 	t := filler{writer: w}
 	f, err := t.find(segmentLimit)
@@ -50,22 +49,4 @@ func Examine(ctx context.Context, d *inject.Directory, suite string, segmentLimi
 		e.Unfilled = err.Error()
 	}
 	return e
-}
-
-// storesElsewhere appends a message, and then opens the directory as it was before. If a request fails, the cases show that too.
-func (w writer) storesElsewhere() bool {
-	w.Filling = &Filling{checkpoints: true}
-	w.writeBulk()
-	w.sync()
-	if w.failed() {
-		return false
-	}
-	empty := w.dir.Save()
-	w.append(1)
-	if w.failed() {
-		return false
-	}
-	w.reply, w.err = w.dir.OpenOn(w.ctx, w.suite, empty)
-	w.send(adapter.Request{Do: adapter.GetView})
-	return w.reply.View != nil && slices.Equal(w.reply.View.Messages, w.batch(1, 0))
 }

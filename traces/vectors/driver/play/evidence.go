@@ -18,7 +18,7 @@ type evidence struct {
 	powerLost bool
 	// startRose is set if a deletion has raised the start.
 	startRose bool
-	// faultInAppend and faultInRemoval are set if a fault has fallen in a call of such an op.
+	// faultInAppend and faultInRemoval are set if a fault has fallen in such an op, or right after its reply.
 	faultInAppend, faultInRemoval bool
 	// tearMasked is set if the log has failed on a tear with an assumption just as it does without one.
 	tearMasked bool
@@ -44,14 +44,14 @@ func (e *evidence) noteFaultIn(s vectors.Step) {
 	}
 }
 
-// canHold reports whether a guarantee without a violation counts as held. One about durability needs a fault in the calls
-// that store its data.
-func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) bool {
+// canHold reports whether a guarantee without a violation counts as held. One about durability needs a fault in the op
+// that stores its data.
+func canHold(g vectors.Guarantee, results []*caseResult) bool {
 	switch g {
 	case vectors.DurableAppends, vectors.DurableReads:
-		return !storesElsewhere && some(results, func(c *caseResult) bool { return c.faultInAppend })
+		return some(results, func(c *caseResult) bool { return c.faultInAppend })
 	case vectors.DurableRemoval:
-		return !storesElsewhere && some(results, func(c *caseResult) bool { return c.faultInRemoval })
+		return some(results, func(c *caseResult) bool { return c.faultInRemoval })
 	case vectors.TornWrites:
 		return !some(results, func(c *caseResult) bool { return c.tearMasked })
 	}

@@ -76,7 +76,8 @@ const (
 	Waived    Status = "waived"
 	NotTested Status = "not tested"
 	// Undecided means that the run has found no violation, but has ended before each class of calls had its faults, or
-	// has found another bug and left out calls, or has had a full disk that differs from a real one.
+	// has found another bug and left out calls, or has had a full disk that differs from a real one, or a log that stores
+	// data outside its directory.
 	Undecided Status = "undecided"
 )
 
@@ -140,14 +141,14 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	slices.SortStableFunc(failures, Plainer)
 	// A bug can violate further guarantees at the other calls of its class.
 	hasBug := slices.ContainsFunc(failures, func(f Failure) bool { return !slices.Contains(o.Waive, f.Guarantee) })
-	decided := s.classesCovered && (s.finished || !hasBug)
+	decided := s.classesCovered && (s.finished || !hasBug) && s.StoredElsewhere == ""
 	overdrawn := some(results, func(c *caseResult) bool { return c.overdrawn })
 	for _, g := range guarantees {
 		if !o.FullDisk && NeedsFullDisk(g) {
 			continue
 		}
 		unbroken := Undecided
-		if s.classesCovered && (tested[g] == 0 || !canHold(g, results, s.StoresElsewhere)) {
+		if s.classesCovered && (tested[g] == 0 || !canHold(g, results)) {
 			unbroken = NotTested
 		} else if decided && !(overdrawn && NeedsFullDisk(g)) {
 			unbroken = Held
@@ -160,8 +161,9 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 		r.NeverFreed = !some(results, func(c *caseResult) bool { return c.freed })
 	}
 	r.addGaps(s)
-	if s.StoresElsewhere {
-		r.Undecided = append(r.Undecided, "the log serves a message that its directory does not hold, so no fault reaches its data; open must read everything from dir")
+	if s.StoredElsewhere != "" {
+		r.Undecided = append(r.Undecided, fmt.Sprintf("the log shows the effect of %s on a copy of its directory from before that op, "+
+			"so no fault reaches its data; open must read everything from dir", s.StoredElsewhere))
 	}
 	if overdrawn {
 		r.Undecided = append(r.Undecided, "the log has stored to a hole of a mapped file on the full disk, where ext4 sends SIGBUS and the driver's disk cannot; "+

@@ -214,7 +214,7 @@ func (c *caseRunner) injectAtPlace(ctx context.Context, p Plan, control *run) er
 		if c.variant.hasCostlyViews() {
 			c.freeUnsharedDisks()
 		}
-		if reached && call != inject.AfterReply {
+		if reached {
 			c.noteFaultIn(c.Steps[p.Step])
 		}
 		return reached, err

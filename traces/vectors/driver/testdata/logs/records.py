@@ -23,6 +23,7 @@ SWITCHES = {
     "hints-before-fsync": "Each op rewrites that file between its write and its fsync.",
     "maps": "The records are stored to a mapping of a sparse file of 64 MiB.",
     "allocates-mapping": "With `maps`, the log allocates that file.",
+    "kills-only": "The adapter declares that its log survives no power loss.",
     # Bugs.
     "never-syncs": "The log makes no fsync.",
     "acks-before-fsync": "A thread begins the fsync after the reply.",
@@ -30,6 +31,8 @@ SWITCHES = {
     "acks-failed-op": "An op whose write or fsync fails is acknowledged. The error fails every later request.",
     "acks-failed-fsync": "An op whose fsync fails is acknowledged.",
     "memory-only": "The ops stay in memory across `close`. The directory holds only a lock file, which each op syncs.",
+    "start-in-memory": "The start stays in memory across `close`, and a deletion stores nothing.",
+    "bookmark-in-memory": "The bookmark stays in memory across `close`, and is never stored.",
     "zero-tail": "Eight zero bytes are a valid record, because the CRC-32 of no bytes is 0.",
     "exits-in-long-append": "The adapter exits when it stores a record of more than 1000 bytes.",
     "exits-at-long-record": "The recovery exits when it reads such a record.",
@@ -44,10 +47,12 @@ SWITCHES = {
     "indexes-at-open": "The recovery durably stores the end of what it has read, and fails if the log is shorter next time.",
 }
 ON = frozenset(sys.argv[1:])
+UNSTORED = {kind for switch, kind in [("start-in-memory", "deleteRecords"), ("bookmark-in-memory", "storeBookmark")] if switch in ON}
 HEADER = struct.Struct("<II")
 Object = dict[str, Any]
 
 jobs: queue.Queue[Callable[[], None]] = queue.Queue()
+in_memory: dict[str, Object] = {}  # the latest op of each kind that the log does not store
 after_reply: list[Callable[[], None]] = []
 
 
@@ -92,6 +97,10 @@ class Log:
         self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if "maps-with-dsync" in ON else 0))
         data = os.read(self.fd, 1 << 19)  # all that a test stores, but not the whole of a sparse file
         self.replay(data)
+        if not data:
+            in_memory.clear()
+        for op in in_memory.values():
+            self.perform(op)
         if self.size < len(data):
             self.repair()
         if "maps" in ON:
@@ -171,6 +180,9 @@ class Log:
             self.prepare()
         if "stale-marker" in ON:
             self.mark()
+        if op["kind"] in UNSTORED:
+            in_memory[op["kind"]] = op
+            return self.perform(op)
         try:
             self.store(json.dumps(op).encode())
         except OSError as error:
@@ -253,6 +265,8 @@ def answer(request: Object) -> Object:
     global log
     if request["do"] == "hello":
         more = ["bookmarks", "survives-errors"] if "raises-bookmark" in ON else []
+        more += ["bookmarks"] if "bookmark-in-memory" in ON else []
+        more += ON & {"kills-only"}
         return {"suites": ["delete-records"], "features": ["directory", "durable-appends", *more]}
     if request["do"] == "open":
         if "memory-only" not in ON or not os.listdir(request["dir"]):

@@ -59,6 +59,7 @@ SWITCHES = {
     "keeps-partial-record": "The log goes on after a failed write, and does not cut off the part that it has written.",
     "erases-when-full": "The recovery writes a file, and unlinks the first segment if that fails.",
     "purges-last-segment": "A purge removes only the messages of the last segment.",
+    "purge-in-memory": "A purge stores nothing, and stays in memory across `close`.",
     "empties-at-open": "The recovery discards every record.",
     "frees-too-much": "With `frees`, a deletion also unlinks the segment that holds its offset.",
     "frees-last-message": "With `frees`, a deletion unlinks a segment whose last message it keeps.",
@@ -76,6 +77,7 @@ ON = frozenset(sys.argv[2:])
 Object = dict[str, Any]
 Record = list[Any]  # the start, the offset of a batch, its messages, and any new generation and bookmark
 leaked: list[bytes] = []
+unstored: dict[int, Record] = {}  # by the size of the segment at that time
 
 
 def fsync(fd: int) -> None:
@@ -102,6 +104,8 @@ class Log:
 
     def open(self, directory: str) -> None:
         self.directory = directory
+        if "purge-in-memory" in ON and not os.listdir(directory):
+            unstored.clear()
         if "leaves-trash" in ON and os.path.exists(directory + "/trash"):
             raise OSError("unknown file")
         if "leaks" in ON:
@@ -172,6 +176,8 @@ class Log:
                 break
             self.perform(json.loads(line[8:]))
             intact += len(line) + 1
+            if intact in unstored:
+                self.perform(unstored[intact])
         tail = data[intact:]
         if tail and "forgets-start-at-tear" in ON:
             self.start = 0
@@ -218,6 +224,9 @@ class Log:
 
     def store(self, start: int, batch: list[str], *purge_state: int) -> None:
         record = [start, self.end, batch, *purge_state]
+        if "purge-in-memory" in ON and not batch and purge_state[0] > self.generation:
+            unstored[os.fstat(self.fd).st_size] = record
+            return self.perform(record)
         size = self.end - self.base if "counts" in ON else os.fstat(self.fd).st_size
         rolls = size >= SEGMENT_SIZE or start > self.start and "rolls-at-deletion" in ON
         if size >= 1 << 16 and "exits-when-large" in ON:
