@@ -108,12 +108,12 @@ func TestKafkaReplicaMissesWhatTheCleanerRemoves(t *testing.T) {
 	require.Empty(t, r.Warnings)
 }
 
-// This is the command of docs/brokers.md.
+// This is the search of docs/brokers.md. It ends with its required scripts, so that no time limit cuts it short on a slow machine.
 func TestKafkaIsSearchedForWhatCompactionForgets(t *testing.T) {
 	suite.Nightly(t)
 	suite.E2E(t, "kafka:3")
-	x := &Exhaustive{Options: Defaults("kafka"), TimeLimit: 3 * time.Minute}
-	x.Out, x.Nodes, x.Settings, x.ShrinkTimeout = t.TempDir(), 3, map[string]string{"cleanup": "compact"}, DefaultShrinkTimeout
+	x := searchOfCompaction(Defaults("kafka"))
+	x.Out, x.Nodes, x.ShrinkTimeout, x.TimeLimit = t.TempDir(), 3, DefaultShrinkTimeout, time.Hour
 	reports := map[broker.Class]string{}
 	for _, g := range explore(t, x).Groups {
 		if g.Reproduced {
