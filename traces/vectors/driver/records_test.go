@@ -77,6 +77,14 @@ func TestPowerLossThatEqualsAnEarlierCrashHasItsCause(t *testing.T) {
 	require.Equal(t, []string{"append is interrupted after create run/marker"}, causes(report), report.String())
 }
 
+// A crash at the thread's call keeps the marker from being unlinked, but not from being truncated. The call before the
+// thread's is then no cause.
+func TestCallsDuringAHeldOneAreNotOverlooked(t *testing.T) {
+	report := runRecordLog(t, "002", "empties-marker kills-only", waiving(play.Waivable...))
+	require.Equal(t, []string{"append is interrupted after truncate marker"}, causes(report), report.String())
+	require.Empty(t, report.Kinds[0].OtherCauses, report.String())
+}
+
 // A kill before the thread's write fails in the same way, so no fsync would help.
 func TestInterruptedThreadLacksNoFsync(t *testing.T) {
 	report := runRecordLog(t, "002", "counts-in-thread", waiving(play.Waivable...))

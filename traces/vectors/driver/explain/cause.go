@@ -278,7 +278,8 @@ func (x *repeater) causeOfCrash(f play.Failure) cause {
 	for r := range x.earlierCrashes(p, failing) {
 		switch stopped := lastFaulted(r.Story); {
 		case slices.ContainsFunc(r.Findings, f.Finding.SameAs):
-		case f.Concurrent && stopped.Order.LacksEarlierCallOf(failing.Order):
+			failing = stopped
+		case f.Concurrent && !stopped.Order.LacksOnlyHeldCallOf(failing.Order):
 			return racyCause(f.Finding)
 		default:
 			return newCause("%s is interrupted after %s", client.RequestName(stopped.Request), stopped.CallPattern())

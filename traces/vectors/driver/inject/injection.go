@@ -284,8 +284,9 @@ type CallOrder struct {
 // HasBegun reports whether a call had begun by the instant of the crash.
 func (o CallOrder) HasBegun(call CallID) bool { return slices.Contains(o.Calls[:o.Begun], call) }
 
-// LacksEarlierCallOf reports whether the crash has also prevented a call that precedes the held one in another run.
-func (o CallOrder) LacksEarlierCallOf(other CallOrder) bool {
-	at := slices.Index(other.Calls, o.Held)
-	return at < 0 || slices.ContainsFunc(other.Calls[:at], func(call CallID) bool { return !o.HasBegun(call) })
+// LacksOnlyHeldCallOf reports whether, of the calls that have taken effect before another crash, this crash has prevented
+// its held one and no other.
+func (o CallOrder) LacksOnlyHeldCallOf(other CallOrder) bool {
+	alsoPrevented := func(call CallID) bool { return call != other.Held && !o.HasBegun(call) }
+	return other.HasBegun(o.Held) && !slices.ContainsFunc(other.Calls[:other.Begun], alsoPrevented)
 }

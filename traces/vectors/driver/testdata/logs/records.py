@@ -9,6 +9,7 @@ import queue
 import struct
 import sys
 import threading
+import time
 import zlib
 from typing import Any, Callable
 
@@ -41,6 +42,7 @@ SWITCHES = {
     "short-header": "The recovery fails if the file ends within a header.",
     "repair-erases": "If cutting off a torn record fails, the recovery empties the file.",
     "stale-marker": "Each op creates and removes a marker with random contents. The recovery fails if it finds one.",
+    "empties-marker": "Each op truncates a marker and removes it, while a thread creates a file. The recovery fails on an empty one.",
     "trusts-cache": "The recovery does not make durable what it has read.",
     "counts-records": "The end of each record is stored in a second file before the record is synced. The recovery compares both.",
     "counts-in-thread": "After the reply, a thread durably stores that end. The recovery fails if it is behind the log.",
@@ -94,6 +96,8 @@ class Log:
             os.makedirs(directory + "/run", exist_ok=True)
             if os.listdir(directory + "/run"):
                 raise OSError("stale marker")
+        if "empties-marker" in ON and os.path.exists(directory + "/marker") and os.path.getsize(directory + "/marker") == 0:
+            raise OSError("empty marker")
         self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if "maps-with-dsync" in ON else 0))
         data = os.read(self.fd, 1 << 19)  # all that a test stores, but not the whole of a sparse file
         self.replay(data)
@@ -180,6 +184,8 @@ class Log:
             self.prepare()
         if "stale-marker" in ON:
             self.mark()
+        if "empties-marker" in ON:
+            self.empty_marker()
         if op["kind"] in UNSTORED:
             in_memory[op["kind"]] = op
             return self.perform(op)
@@ -201,6 +207,21 @@ class Log:
             os.fsync(marker.fileno())
         os.unlink(self.directory + "/run/marker")
         sync_path(self.directory + "/run")
+
+    def empty_marker(self) -> None:
+        with open(self.directory + "/marker.new", "wb", buffering=0) as marker:
+            marker.write(b"marker")
+            os.fsync(marker.fileno())
+            os.rename(self.directory + "/marker.new", self.directory + "/marker")
+            sync_path(self.directory)
+            jobs.put(lambda: os.close(os.open(f"{self.directory}/spare{self.size}", os.O_CREAT)))
+            until = time.monotonic() + 0.02
+            while time.monotonic() < until:  # the thread's call begins first, and holds the directory's lock
+                os.sched_yield()
+            marker.truncate(0)
+        os.unlink(self.directory + "/marker")
+        jobs.join()
+        sync_path(self.directory)
 
     def store(self, body: bytes) -> None:
         if "memory-only" in ON:
