@@ -108,18 +108,21 @@ func TestKafkaReplicaMissesWhatTheCleanerRemoves(t *testing.T) {
 	require.Empty(t, r.Warnings)
 }
 
-// This is the search of docs/brokers.md. It ends with its required scripts, so that no time limit cuts it short on a slow machine.
+// This is the search of docs/brokers.md. It ends once each harm has a script, however long that takes on this machine.
 func TestKafkaIsSearchedForWhatCompactionForgets(t *testing.T) {
 	suite.Nightly(t)
 	suite.E2E(t, "kafka:3")
 	x := searchOfCompaction(Defaults("kafka"))
 	x.Out, x.Nodes, x.ShrinkTimeout, x.TimeLimit = t.TempDir(), 3, DefaultShrinkTimeout, time.Hour
 	reports := map[broker.Class]string{}
-	for _, g := range explore(t, x).Groups {
-		if g.Reproduced {
-			reports[broker.Class(g.Class)] = g.Scripts[0].Report
+	searchUntil(t, x, func(r *SweepResult) bool {
+		for _, g := range r.Groups {
+			if class := broker.Class(g.Class); g.Reproduced && forgottenByKafka[class] != "" {
+				reports[class] = g.Scripts[0].Report
+			}
 		}
-	}
+		return len(reports) == len(forgottenByKafka)
+	})
 	for class := range forgottenByKafka {
 		require.Contains(t, reports, class)
 		requireKafkaReportReproduces(t, string(readFile(t, reports[class])))
