@@ -11,6 +11,7 @@ import (
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/explain"
+	"purgelab/traces/vectors/driver/fill"
 	"purgelab/traces/vectors/driver/play"
 )
 
@@ -22,9 +23,13 @@ func segmentCases(suite string) []play.Case {
 
 // runOnSegments runs testdata/logs/segments.py on the cases that keep several segments.
 func runOnSegments(t *testing.T, name, arguments string) *explain.Report {
+	return runOnSegmentsWithin(t, 8<<20, name, arguments)
+}
+
+func runOnSegmentsWithin(t *testing.T, limit int, name, arguments string) *explain.Report {
 	suite.Integration(t)
 	needFUSE(t)
-	o := play.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: 8 << 20}
+	o := play.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: limit}
 	return runCommand(t, segmentCases(name), o, pythonLog(t, "segments.py", arguments)...)
 }
 
@@ -36,7 +41,7 @@ func TestBugsThatNeedSeveralSegmentsFailAtAnySize(t *testing.T) {
 	for _, size := range sizes {
 		design := size + " frees ends-at-gap "
 		t.Run(design, func(t *testing.T) {
-			report := runOnSegments(t, vectors.DeleteRecordsSuite, design)
+			report := runOnSegmentsWithin(t, fill.DefaultSegmentLimit, vectors.DeleteRecordsSuite, design)
 			require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 			require.Greater(t, report.SegmentsRead, 10)
 			require.GreaterOrEqual(t, report.SegmentsUnlinked, 2)
@@ -47,7 +52,7 @@ func TestBugsThatNeedSeveralSegmentsFailAtAnySize(t *testing.T) {
 			"frees-newest-first", "ignores-unlink-error", "sorts-as-text",
 		} {
 			t.Run(design+bug, func(t *testing.T) {
-				report := runOnSegments(t, vectors.DeleteRecordsSuite, design+bug)
+				report := runOnSegmentsWithin(t, fill.DefaultSegmentLimit, vectors.DeleteRecordsSuite, design+bug)
 				want := []vectors.Guarantee{vectors.Messages}
 				if bug == "reuses-names" { // it also loses appends of the case itself
 					want = append(want, vectors.DurableAppends)
