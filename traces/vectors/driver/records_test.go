@@ -131,14 +131,16 @@ func TestNothingIsHeldForALogThatStoresOutsideItsDirectory(t *testing.T) {
 	for op, log := range map[vectors.Kind]struct {
 		command []string
 		runs    string
+		waived  []vectors.Guarantee
 	}{
-		vectors.Append:        {recordLog(t, "memory-only"), "delete-records-002"},
-		vectors.DeleteRecords: {recordLog(t, "start-in-memory writes-hint"), "delete-records-010"},
-		vectors.StoreBookmark: {recordLog(t, "bookmark-in-memory writes-hint"), "delete-records-010"},
-		vectors.Purge:         {pythonLog(t, "segments.py", "100000 purges purge-in-memory"), "purge-032"},
+		vectors.Append:        {recordLog(t, "memory-only"), "delete-records-002", nil},
+		vectors.DeleteRecords: {recordLog(t, "start-outside writes-hint"), "delete-records-010", nil},
+		vectors.StoreBookmark: {recordLog(t, "bookmark-outside writes-hint"), "delete-records-010", nil},
+		vectors.Purge:         {pythonLog(t, "segments.py", "100000 purges purge-in-memory"), "purge-032", []vectors.Guarantee{vectors.FailedFsync}},
 	} {
 		t.Run(string(op), func(t *testing.T) {
-			report := runCommand(t, stored(t, log.runs), play.Options{Smoke: true, Waive: play.Waivable}, log.command...)
+			t.Setenv("OUTSIDE", t.TempDir())
+			report := runCommand(t, stored(t, log.runs), waiving(log.waived...), log.command...)
 			require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
 			require.Contains(t, report.String(), "the log shows the effect of "+string(op)+" on a copy of its directory")
 			for _, row := range report.Guarantees {

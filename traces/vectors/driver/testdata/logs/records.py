@@ -32,8 +32,8 @@ SWITCHES = {
     "acks-failed-op": "An op whose write or fsync fails is acknowledged. The error fails every later request.",
     "acks-failed-fsync": "An op whose fsync fails is acknowledged.",
     "memory-only": "The ops stay in memory across `close`. The directory holds only a lock file, which each op syncs.",
-    "start-in-memory": "The start stays in memory across `close`, and a deletion stores nothing.",
-    "bookmark-in-memory": "The bookmark stays in memory across `close`, and is never stored.",
+    "start-outside": "Deletions are stored in the directory $OUTSIDE, without an fsync.",
+    "bookmark-outside": "Bookmarks are stored there, without an fsync.",
     "zero-tail": "Eight zero bytes are a valid record, because the CRC-32 of no bytes is 0.",
     "exits-in-long-append": "The adapter exits when it stores a record of more than 1000 bytes.",
     "exits-at-long-record": "The recovery exits when it reads such a record.",
@@ -49,12 +49,11 @@ SWITCHES = {
     "indexes-at-open": "The recovery durably stores the end of what it has read, and fails if the log is shorter next time.",
 }
 ON = frozenset(sys.argv[1:])
-UNSTORED = {kind for switch, kind in [("start-in-memory", "deleteRecords"), ("bookmark-in-memory", "storeBookmark")] if switch in ON}
+OUTSIDE_KINDS = {kind for switch, kind in [("start-outside", "deleteRecords"), ("bookmark-outside", "storeBookmark")] if switch in ON}
 HEADER = struct.Struct("<II")
 Object = dict[str, Any]
 
 jobs: queue.Queue[Callable[[], None]] = queue.Queue()
-in_memory: dict[str, Object] = {}  # the latest op of each kind that the log does not store
 after_reply: list[Callable[[], None]] = []
 
 
@@ -101,10 +100,10 @@ class Log:
         self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if "maps-with-dsync" in ON else 0))
         data = os.read(self.fd, 1 << 19)  # all that a test stores, but not the whole of a sparse file
         self.replay(data)
-        if not data:
-            in_memory.clear()
-        for op in in_memory.values():
-            self.perform(op)
+        if OUTSIDE_KINDS:
+            with open(self.outside_path(), "r" if data else "w+") as outside:
+                for stored in outside:
+                    self.perform(json.loads(stored))
         if self.size < len(data):
             self.repair()
         if "maps" in ON:
@@ -123,6 +122,9 @@ class Log:
             os.pwrite(self.fd, data[: self.size], 0)  # a failed fsync may have left it in the page cache only
             os.fsync(self.fd)
             sync_path(directory)
+
+    def outside_path(self) -> str:
+        return f"{os.environ['OUTSIDE']}/{os.stat(self.directory).st_dev}"  # each of the driver's jobs has one device
 
     def replay(self, data: bytes) -> None:
         while self.size + HEADER.size <= len(data):
@@ -186,8 +188,9 @@ class Log:
             self.mark()
         if "empties-marker" in ON:
             self.empty_marker()
-        if op["kind"] in UNSTORED:
-            in_memory[op["kind"]] = op
+        if op["kind"] in OUTSIDE_KINDS:
+            with open(self.outside_path(), "a") as outside:
+                print(json.dumps(op), file=outside)
             return self.perform(op)
         try:
             self.store(json.dumps(op).encode())
@@ -286,7 +289,7 @@ def answer(request: Object) -> Object:
     global log
     if request["do"] == "hello":
         more = ["bookmarks", "survives-errors"] if "raises-bookmark" in ON else []
-        more += ["bookmarks"] if "bookmark-in-memory" in ON else []
+        more += ["bookmarks"] if "bookmark-outside" in ON else []
         more += ON & {"kills-only"}
         return {"suites": ["delete-records"], "features": ["directory", "durable-appends", *more]}
     if request["do"] == "open":
