@@ -150,6 +150,20 @@ func TestNothingIsHeldForALogThatStoresOutsideItsDirectory(t *testing.T) {
 	}
 }
 
+func TestInexactDeletionMustBeInTheDirectory(t *testing.T) {
+	t.Setenv("OUTSIDE", t.TempDir())
+	o := play.Options{Waive: []vectors.Guarantee{vectors.ExactDeletion}, Smoke: true}
+	for switches, want := range map[string]play.Status{
+		"":                          play.Held,
+		"start-outside":             play.NotTested,
+		"start-outside writes-hint": play.Undecided,
+	} {
+		report := runRecordLog(t, "108", "deletes-in-sevens "+switches, o)
+		require.Equal(t, want, status(report, vectors.DurableRemoval), report.String())
+		require.Equal(t, switches == "", report.Verdict == play.VerdictPass, report.String())
+	}
+}
+
 func TestDurabilityIsHeldOnlyAfterFaultsInItsOp(t *testing.T) {
 	// Only the recovery of this case has faults.
 	report := runRecordLog(t, "013", "", waiving())

@@ -2,6 +2,7 @@ package fill
 
 import (
 	"reflect"
+	"slices"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -10,36 +11,46 @@ import (
 
 // This file finds out whether a log keeps all of its state in its directory. No fault reaches any other place.
 
-// storedElsewhere names the first op whose effect the log still shows on a copy of its directory from before that op.
-// If a request fails, the cases show that too.
+// appendsBeforeRemoval is enough for a deletion that stops at the boundary of a batch or of a small segment to remove something.
+const appendsBeforeRemoval = 32
+
+// storedElsewhere names the first op whose effect the log keeps outside its directory. If a request fails, the cases show that too.
 func (w writer) storedElsewhere() vectors.Kind {
 	w.Filling = &Filling{checkpoints: true}
-	removal := adapter.Op{Kind: vectors.DeleteRecords, Messages: []string{}, Offset: 2}
+	w.writeBulk()
+	if w.outlastsDisk(adapter.Op{Kind: vectors.Append, Messages: w.batch(1, 0)}) {
+		return vectors.Append
+	}
+	w.offset++
+	w.append(slices.Repeat([]int{1}, appendsBeforeRemoval)...)
+	last := w.offset - 1
+	if w.dir.Declared().Has(adapter.Bookmarks) && w.outlastsDisk(adapter.Op{Kind: vectors.StoreBookmark, Messages: []string{}, Offset: last}) {
+		return vectors.StoreBookmark
+	}
+	removal := adapter.Op{Kind: vectors.DeleteRecords, Messages: []string{}, Offset: last}
 	if w.suite == vectors.PurgeSuite {
 		removal = adapter.Op{Kind: vectors.Purge, Messages: []string{}, Generation: 1}
 	}
-	ops := []adapter.Op{{Kind: vectors.Append, Messages: []string{"m0", "m1", "m2"}}}
-	if w.dir.Declared().Has(adapter.Bookmarks) {
-		ops = append(ops, adapter.Op{Kind: vectors.StoreBookmark, Messages: []string{}, Offset: 2})
-	}
-
-	w.writeBulk()
-	earlier := w.save()
-	for _, op := range append(ops, removal) {
-		before := w.viewOn(earlier)
-		w.apply(op)
-		w.send(adapter.Request{Do: adapter.Checkpoint})
-		after, later := w.view(), w.save()
-		again := w.viewOn(earlier)
-		if w.failed() {
-			break
-		}
-		if reflect.DeepEqual(again, after) && !reflect.DeepEqual(again, before) {
-			return op.Kind
-		}
-		earlier = later
+	if w.outlastsDisk(removal) {
+		return removal.Kind
 	}
 	return ""
+}
+
+// outlastsDisk applies an op, and reports whether the log still shows its effect on a copy of the disk from before it.
+// If not, the log goes on from the disk after the op.
+func (w *writer) outlastsDisk(op adapter.Op) bool {
+	earlier := w.save()
+	before := w.viewOn(earlier)
+	w.apply(op)
+	w.send(adapter.Request{Do: adapter.Checkpoint})
+	after, later := w.view(), w.save()
+	again := w.viewOn(earlier)
+	if !w.failed() && reflect.DeepEqual(again, after) && !reflect.DeepEqual(again, before) {
+		return true
+	}
+	w.viewOn(later)
+	return false
 }
 
 // save returns the disk with all that the log has written, or nil after a failure.

@@ -37,10 +37,12 @@ type evidence struct {
 	afterCrash map[site][]string // the recoveries of each run with a process crash
 }
 
-func (e *evidence) noteFaultIn(s vectors.Step) {
+// noteFaultIn counts a crash after the reply too, because fill.Examine shows that the op's effect is on the disk. It may not
+// show that for an inexact deletion.
+func (c *caseRunner) noteFaultIn(s vectors.Step, call int) {
 	if s.Action == vectors.Apply {
-		e.faultInAppend = e.faultInAppend || s.Ops[0].Kind == vectors.Append
-		e.faultInRemoval = e.faultInRemoval || s.Ops[0].Kind.Removes()
+		c.faultInAppend = c.faultInAppend || s.Ops[0].Kind == vectors.Append
+		c.faultInRemoval = c.faultInRemoval || s.Ops[0].Kind.Removes() && (call != inject.AfterReply || !c.inexact)
 	}
 }
 

@@ -215,7 +215,7 @@ func (c *caseRunner) injectAtPlace(ctx context.Context, p Plan, control *run) er
 			c.freeUnsharedDisks()
 		}
 		if reached {
-			c.noteFaultIn(c.Steps[p.Step])
+			c.noteFaultIn(c.Steps[p.Step], call)
 		}
 		return reached, err
 	})

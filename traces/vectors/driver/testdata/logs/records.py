@@ -18,6 +18,7 @@ SWITCHES = {
     "syncs-in-thread": "A thread does the fsync, and the reply waits for it.",
     "prepares-in-thread": "During each op, a thread prepares a spare file.",
     "raises-bookmark": "A deletion raises the bookmark to the last deleted offset. The log survives a failed write.",
+    "deletes-in-sevens": "A deletion stops at a multiple of seven.",
     "short-messages": "A record of more than 1000 bytes is refused.",
     "short-lines": "The adapter takes each 64 KiB of a longer line for a request, and fails it.",
     "writes-hint": "Each op rewrites a file that nothing reads or syncs.",
@@ -189,9 +190,10 @@ class Log:
         if "empties-marker" in ON:
             self.empty_marker()
         if op["kind"] in OUTSIDE_KINDS:
+            result = self.perform(op)
             with open(self.outside_path(), "a") as outside:
-                print(json.dumps(op), file=outside)
-            return self.perform(op)
+                print(json.dumps(op | {"offset": self.start} if op["kind"] == "deleteRecords" else op), file=outside)
+            return result
         try:
             self.store(json.dumps(op).encode())
         except OSError as error:
@@ -278,6 +280,8 @@ class Log:
             offset = len(self.messages) if op["offset"] == -1 else op["offset"]
             if not 0 <= offset <= len(self.messages):
                 return {"result": "invalid"}
+            if "deletes-in-sevens" in ON:
+                offset -= offset % 7
             self.start = max(self.start, offset)
             if "raises-bookmark" in ON and self.bookmark >= 0:
                 self.bookmark = max(self.bookmark, self.start - 1)
