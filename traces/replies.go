@@ -13,9 +13,9 @@ import (
 // The events of a trace of ReplyVersion that say what became of a write's reply. Neither reports a replica's state.
 const (
 	// Reply is a reply to a write. The specification says when it may be sent.
-	Reply observe.Action = "Reply"
+	Reply observe.Action = observe.Reply
 	// NoReply states that a write got no reply, as after a crash. A trace therefore cannot omit one unnoticed.
-	NoReply observe.Action = "NoReply"
+	NoReply observe.Action = observe.NoReply
 )
 
 // Accepted is the kind of a Reply with which the metadata plane promises a purge, before any replica knows of it.

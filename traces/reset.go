@@ -10,22 +10,22 @@ import (
 
 // The actions that only the reset-record design has.
 const (
-	Journal         observe.Action = "Journal"
-	Filtered        observe.Action = "Filtered"
-	ResetFrontier   observe.Action = "ResetFrontier"
-	UnlinkSegments  observe.Action = "UnlinkSegments"
-	SyncSegments    observe.Action = "SyncSegments"
-	ResetRecord     observe.Action = "ResetRecord"
-	UnlinkBookmarks observe.Action = "UnlinkBookmarks"
-	SyncBookmarks   observe.Action = "SyncBookmarks"
-	StepFails       observe.Action = "StepFails"
-	SyncFails       observe.Action = "SyncFails"
-	RecordNotSynced observe.Action = "RecordNotSynced"
-	RetryPurge      observe.Action = "RetryPurge"
-	Hold            observe.Action = "Hold"
-	Release         observe.Action = "Release"
-	Refuse          observe.Action = "Refuse"
-	BeginSequence   observe.Action = "BeginSequence"
+	Journal         observe.Action = observe.Journal
+	Filtered        observe.Action = observe.Filtered
+	ResetFrontier   observe.Action = observe.ResetFrontier
+	UnlinkSegments  observe.Action = observe.UnlinkSegments
+	SyncSegments    observe.Action = observe.SyncSegments
+	ResetRecord     observe.Action = observe.ResetRecord
+	UnlinkBookmarks observe.Action = observe.UnlinkBookmarks
+	SyncBookmarks   observe.Action = observe.SyncBookmarks
+	StepFails       observe.Action = observe.StepFails
+	SyncFails       observe.Action = observe.SyncFails
+	RecordNotSynced observe.Action = observe.RecordNotSynced
+	RetryPurge      observe.Action = observe.RetryPurge
+	Hold            observe.Action = observe.Hold
+	Release         observe.Action = observe.Release
+	Refuse          observe.Action = observe.Refuse
+	BeginSequence   observe.Action = observe.BeginSequence
 )
 
 // resetRecord configures trace validation for the reset-record design. The events of each replica,

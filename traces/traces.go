@@ -66,26 +66,26 @@ type Trace struct {
 
 // The names of the trace actions that several purge designs share.
 const (
-	Materialize      observe.Action = "Materialize"
-	PurgeBegin       observe.Action = "PurgeBegin"
-	PurgeSwitch      observe.Action = "PurgeSwitch"
-	PurgeComplete    observe.Action = "PurgeComplete"
-	PurgeDuplicate   observe.Action = "PurgeDuplicate"
-	Checkpoint       observe.Action = "Checkpoint"
-	Reclaim          observe.Action = "Reclaim"
-	ProcessCrash     observe.Action = "ProcessCrash"
-	PowerLoss        observe.Action = "PowerLoss"
-	Boot             observe.Action = "Boot"
-	Serve            observe.Action = "Serve"
-	BecomeLeader     observe.Action = "BecomeLeader"
-	Commit           observe.Action = "Commit"
-	Answer           observe.Action = "Answer"
-	Rejoin           observe.Action = "Rejoin"
-	ChangeMembers    observe.Action = "ChangeMembers"
-	MaterializeFails observe.Action = "MaterializeFails"
-	Joined           observe.Action = "Joined"
-	Shutdown         observe.Action = "Shutdown"
-	NewIncarnation   observe.Action = "NewIncarnation"
+	Materialize      observe.Action = observe.Materialize
+	PurgeBegin       observe.Action = observe.PurgeBegin
+	PurgeSwitch      observe.Action = observe.PurgeSwitch
+	PurgeComplete    observe.Action = observe.PurgeComplete
+	PurgeDuplicate   observe.Action = observe.PurgeDuplicate
+	Checkpoint       observe.Action = observe.Checkpoint
+	Reclaim          observe.Action = observe.Reclaim
+	ProcessCrash     observe.Action = observe.ProcessCrash
+	PowerLoss        observe.Action = observe.PowerLoss
+	Boot             observe.Action = observe.Boot
+	Serve            observe.Action = observe.Serve
+	BecomeLeader     observe.Action = observe.BecomeLeader
+	Commit           observe.Action = observe.Commit
+	Answer           observe.Action = observe.Answer
+	Rejoin           observe.Action = observe.Rejoin
+	ChangeMembers    observe.Action = observe.ChangeMembers
+	MaterializeFails observe.Action = observe.MaterializeFails
+	Joined           observe.Action = observe.Joined
+	Shutdown         observe.Action = observe.Shutdown
+	NewIncarnation   observe.Action = observe.NewIncarnation
 )
 
 // Level is the scope of a validation: one replica and its disk, or all replicas of a partition.

@@ -10,15 +10,15 @@ import (
 // These constants name the trace events of a snapshot transfer. Replicas never emit CommitElsewhere. The
 // validator adds it for each op that other replicas committed and this one received in a snapshot.
 const (
-	Compact         observe.Action = "Compact"
-	OfferTransfer   observe.Action = "OfferTransfer"
-	RefuseTransfer  observe.Action = "RefuseTransfer"
-	StageManifest   observe.Action = "StageManifest"
-	StageState      observe.Action = "StageState"
-	CommitInstall   observe.Action = "CommitInstall"
-	DropTransfer    observe.Action = "DropTransfer"
-	ReclaimOld      observe.Action = "ReclaimOld"
-	CopyState       observe.Action = "CopyState"
+	Compact         observe.Action = observe.Compact
+	OfferTransfer   observe.Action = observe.OfferTransfer
+	RefuseTransfer  observe.Action = observe.RefuseTransfer
+	StageManifest   observe.Action = observe.StageManifest
+	StageState      observe.Action = observe.StageState
+	CommitInstall   observe.Action = observe.CommitInstall
+	DropTransfer    observe.Action = observe.DropTransfer
+	ReclaimOld      observe.Action = observe.ReclaimOld
+	CopyState       observe.Action = observe.CopyState
 	CommitElsewhere observe.Action = "CommitElsewhere"
 )
 

@@ -120,8 +120,8 @@ func TestLineageReportsEachTransitionOnce(t *testing.T) {
 	require.Equal(t, []op.Incarnation{4, 5}, ended(5, true))
 	require.Empty(t, ended(4, true))
 
-	e := &observe.Event{Action: "NewIncarnation", Count: 4}
+	e := &observe.Event{Action: observe.NewIncarnation, Count: 4}
 	require.True(t, l.Begin(e))
 	require.False(t, l.Begin(e))
-	require.False(t, l.Begin(&observe.Event{Action: "Commit", Count: 5}))
+	require.False(t, l.Begin(&observe.Event{Action: observe.Commit, Count: 5}))
 }

@@ -109,12 +109,12 @@ func SelectivePowerLoss(keep func(crashfs.Change) bool) Failure {
 func (m *Machine) Crash(f Failure) observe.Action {
 	if f.losePower == nil {
 		m.Disk.ProcessCrash()
-		return "ProcessCrash"
+		return observe.ProcessCrash
 	}
 	f.losePower(m.Disk)
 	m.powerLosses++
 	m.Off = true
-	return "PowerLoss"
+	return observe.PowerLoss
 }
 
 // Trigger selects the disk call at which a machine crashes.

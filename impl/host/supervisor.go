@@ -89,7 +89,7 @@ func (l *Lineage) NewlyEnded(p *meta.Partition) iter.Seq[op.Incarnation] {
 // for that incarnation, and records it if so.
 func (l *Lineage) Begin(e *observe.Event) bool {
 	i := op.Incarnation(e.Count)
-	if e.Action != "NewIncarnation" || i <= l.Begun {
+	if e.Action != observe.NewIncarnation || i <= l.Begun {
 		return false
 	}
 	l.Begun = i

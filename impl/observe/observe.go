@@ -4,14 +4,6 @@ package observe
 
 import "purgelab/model/op"
 
-// Action names one step of a replica, as the specification does. docs/traces.md lists the actions
-// and their fields.
-type Action string
-
-// Discard is the step in which a replica on a full disk gives up the messages below an offset of a generation, which
-// the committed op Event.Op removes.
-const Discard Action = "Discard"
-
 // Event is one step of one replica. Unused fields are zero. All integers stay below 2^31, because
 // TLC's integers have 32 bits.
 type Event struct {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"
@@ -75,7 +76,7 @@ func TestOpThatAPurgeHasOvertakenIsRetried(t *testing.T) {
 	c.reach("the reply", func() bool { _, ok := c.answers[token]; return ok })
 	require.Equal(t, op.OK, c.answers[token].Code)
 	require.Equal(t, r.applied, failing.failed)
-	require.Equal(t, 1, c.count(1, "Filtered", ""))
+	require.Equal(t, 1, c.count(1, observe.Filtered, ""))
 }
 
 func TestInspectionOfAnUnreadableDisk(t *testing.T) {

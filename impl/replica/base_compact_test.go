@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -76,7 +77,7 @@ func TestBaseIsCompacted(t *testing.T) {
 		require.NoError(t, c.boot(2))
 		c.events = nil
 		c.reach("a new disk is whole", c.whole)
-		require.Positive(t, c.count(2, "StageManifest", ""))
+		require.Positive(t, c.count(2, observe.StageManifest, ""))
 		c.same()
 	}
 }
@@ -146,14 +147,14 @@ func TestKeptLogKeepsItsBase(t *testing.T) {
 		c.crash(id, true)
 		require.NoError(t, c.boot(id))
 		require.NotEmpty(t, c.replicas[id-1].dir.Member.Kept)
-		before := c.count(id, "Checkpoint", "")
+		before := c.count(id, observe.Checkpoint, "")
 		for range 100 {
 			c.now += 10
 			c.step(id, Input{Tick: true})
 			for c.step(id, Input{Work: true}) {
 			}
 		}
-		require.Greater(t, c.count(id, "Checkpoint", ""), before)
+		require.Greater(t, c.count(id, observe.Checkpoint, ""), before)
 	}
 	c.step(id, Input{Seal: true})
 	now := c.replicas[id-1].Standing()

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs/crashfs"
@@ -111,7 +112,7 @@ func TestLostBase(t *testing.T) {
 // began returns the number of NewIncarnation trace events that were emitted for incarnation i.
 func (c *cluster) began(i op.Incarnation) (n int) {
 	for _, e := range c.events {
-		if e.Action == "NewIncarnation" && op.Incarnation(e.Count) == i {
+		if e.Action == observe.NewIncarnation && op.Incarnation(e.Count) == i {
 			n++
 		}
 	}

@@ -38,7 +38,7 @@ func TestRestartAtEveryOpOfTheBase(t *testing.T) {
 					require.NoError(t, c.boot(source))
 					require.Equal(t, n, c.replicas[source-1].applied)
 					require.Equal(t, want, c.replayedBase(), "after a restart at op %d of %d", n, last)
-					if slices.ContainsFunc(c.events, func(e observe.Event) bool { return e.Action == "CopyState" && e.Op == n && e.Replica != source }) {
+					if slices.ContainsFunc(c.events, func(e observe.Event) bool { return e.Action == observe.CopyState && e.Op == n && e.Replica != source }) {
 						copies++
 					}
 				}

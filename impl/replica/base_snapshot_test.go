@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
@@ -161,7 +162,7 @@ func TestWholeBaseAfterAPartialSnapshot(t *testing.T) {
 				c.copyBaseWithout(late, compacted)
 				require.NotNil(t, c.replicas[late-1], "call %d: %v", nth, c.stopped)
 				require.NoError(t, c.replicas[late-1].Report().Suspect, "call %d", nth)
-				if c.count(late, "StageManifest", "") > 0 && c.replicas[late-1].lineage.base.First() == 2 {
+				if c.count(late, observe.StageManifest, "") > 0 && c.replicas[late-1].lineage.base.First() == 2 {
 					switched++
 				}
 				c.reach(fmt.Sprintf("whole after call %d", nth), c.whole)
@@ -233,7 +234,7 @@ func TestIncarnationWithoutAnOpOfItsOwnIsTraced(t *testing.T) {
 	c.append("a")
 	var reported []int
 	for _, e := range c.events {
-		if e.Action == "NewIncarnation" && !slices.Contains(reported, e.Count) {
+		if e.Action == observe.NewIncarnation && !slices.Contains(reported, e.Count) {
 			reported = append(reported, e.Count)
 		}
 	}

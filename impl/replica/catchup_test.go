@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/internal/memberid"
+	"purgelab/impl/observe"
 	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
@@ -92,7 +93,7 @@ func TestCatchesUpUnderLoad(t *testing.T) {
 				}
 			}
 			for _, id := range ids {
-				require.Equal(t, 1, c.count(id, "CommitInstall", ""), "machine %d", id)
+				require.Equal(t, 1, c.count(id, observe.CommitInstall, ""), "machine %d", id)
 			}
 			require.Less(t, lead.jr.Last()-lead.jr.First(), op.Number(40))
 		})
@@ -123,7 +124,7 @@ func TestCatchingUpIsGivenUp(t *testing.T) {
 	c.busy(600, 1)
 	for _, id := range ids {
 		require.LessOrEqual(t, c.lags(id), op.Number(8))
-		require.Equal(t, 2, c.count(id, "CommitInstall", ""))
+		require.Equal(t, 2, c.count(id, observe.CommitInstall, ""))
 	}
 }
 
@@ -148,14 +149,14 @@ func TestSlowOneCatchesUp(t *testing.T) {
 			}
 			require.GreaterOrEqual(t, waited, x.least)
 			require.LessOrEqual(t, waited, x.most)
-			require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+			require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 			c.slowly(60, x.rate, id, x.every)
 			require.Greater(t, lead.jr.First(), has+1, "not held any more")
 			require.NotNil(t, c.replicas[id-1], "it is up all the time")
 			c.busy(900, 1)
 			require.Less(t, c.lags(id), op.Number(20))
 			if x.most == idleTicks {
-				require.Equal(t, 2, c.count(id, "CommitInstall", ""))
+				require.Equal(t, 2, c.count(id, observe.CommitInstall, ""))
 			}
 		})
 	}

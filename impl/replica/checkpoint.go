@@ -103,7 +103,7 @@ func (r *Replica) reclaimStep() error {
 	}
 	r.upkeep.reclaim = did.More
 	if did.Folder || did.Segment {
-		r.emit(observe.Event{Action: "Reclaim", Generation: did.Generation, Offset: did.Lowest})
+		r.emit(observe.Event{Action: observe.Reclaim, Generation: did.Generation, Offset: did.Lowest})
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (r *Replica) removeOldDirStep() error {
 	if done {
 		r.upkeep.oldDirs = false
 		r.sweepStore()
-		r.emit(observe.Event{Action: "ReclaimOld"})
+		r.emit(observe.Event{Action: observe.ReclaimOld})
 	}
 	return r.removalFailed(err)
 }

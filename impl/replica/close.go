@@ -27,7 +27,7 @@ func (r *Replica) Stop() error {
 		return err
 	}
 	if r.cfg.Design.Agrees() {
-		r.emit(observe.Event{Action: "Shutdown"})
+		r.emit(observe.Event{Action: observe.Shutdown})
 	}
 	return r.dir.RecordShutdown(r.cfg.BootID)
 }

@@ -51,7 +51,7 @@ func (r *Replica) compactStep() error {
 		}
 		u.unlink, r.out.Synced = u.unlink || dropped, dropped
 		if r.jr.First() > first { // otherwise only files without ops were dropped
-			r.emit(observe.Event{Action: "Compact", Op: r.lineage.opOf(r.jr.First() - 1)})
+			r.emit(observe.Event{Action: observe.Compact, Op: r.lineage.opOf(r.jr.First() - 1)})
 		}
 	}
 	if m := &r.removal; u.durable >= m.deletion {

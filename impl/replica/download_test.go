@@ -59,8 +59,8 @@ func TestDownloadNeedsNoTick(t *testing.T) {
 			require.True(t, d.purpose != restoreBase || x.lineage.base.First() == baseFirst, "a kept log needs the old base log")
 		} else {
 			require.Equal(t, []string{"ask for chunks", "StageState", "CommitInstall", "drop"}, did)
-			i := slices.IndexFunc(x.events, func(e observe.Event) bool { return e.Action == "CommitInstall" })
-			require.Equal(t, []any{observe.Action("StageState"), observe.Action("Boot"), d.now}, []any{x.events[i-1].Action, x.events[i+1].Action, x.events[i+1].Time})
+			i := slices.IndexFunc(x.events, func(e observe.Event) bool { return e.Action == observe.CommitInstall })
+			require.Equal(t, []any{observe.Action(observe.StageState), observe.Action(observe.Boot), d.now}, []any{x.events[i-1].Action, x.events[i+1].Action, x.events[i+1].Time})
 			require.NotContains(t, actionsOf(x.events), observe.Action(""))
 		}
 		x.requireNoLeak()
@@ -213,7 +213,7 @@ func TestInterruptedDownload(t *testing.T) {
 		third := 6 - d.from - d.cfg.ID
 		x, _ = begun()
 		x.offered(uint64(third))
-		require.Equal(t, []any{observe.Action("DropTransfer"), uint64(third)}, []any{x.events[len(x.events)-1].Action, x.fetch.from})
+		require.Equal(t, []any{observe.Action(observe.DropTransfer), uint64(third)}, []any{x.events[len(x.events)-1].Action, x.fetch.from})
 		x.requireNoLeak("another member makes an offer")
 
 		x, _ = begun()

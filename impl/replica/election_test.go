@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/observe"
 )
 
 // Two peers can elect a candidate that is still fsyncing its term. A power loss would let it win that
@@ -16,7 +17,7 @@ func TestElectionIsReportedOnceItsTermIsDurable(t *testing.T) {
 			c := newCluster(t, 3, 0)
 			elections := func() (terms []uint64) {
 				for _, e := range c.events {
-					if e.Action == "BecomeLeader" {
+					if e.Action == observe.BecomeLeader {
 						terms = append(terms, e.Term)
 					}
 				}

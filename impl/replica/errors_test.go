@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
@@ -202,7 +203,7 @@ func TestFailedCheckpointIsTakenAgain(t *testing.T) {
 // checkpointed returns the op that replica 1 had applied when its last checkpoint ended.
 func checkpointed(c *cluster) (n op.Number) {
 	for _, e := range c.events {
-		if e.Action == "Checkpoint" {
+		if e.Action == observe.Checkpoint {
 			n = e.Applied
 		}
 	}

@@ -30,7 +30,7 @@ func (r *Replica) emitIn(f *engine.Facts, e observe.Event) {
 	}
 	e.Applied, e.Start, e.End = f.Applied, f.Start, f.End
 	// Reclaim names the generation that it removed, which may be 0.
-	if e.Generation == 0 && e.Action != "Reclaim" {
+	if e.Generation == 0 && e.Action != observe.Reclaim {
 		e.Generation = f.Generation
 	}
 	r.cfg.Sink.Observe(e)
@@ -59,9 +59,9 @@ func (r *Replica) traceStartup() {
 	}
 	f, found := r.eng.Facts(), &r.report.Engine
 	if r.cause.baseSnapshot && f.Applied > journal.Bootstrap {
-		r.emit(observe.Event{Action: "CopyState", Op: f.Applied})
+		r.emit(observe.Event{Action: observe.CopyState, Op: f.Applied})
 	}
-	e := observe.Event{Action: "Boot", Kind: found.Marker.State.String(), Op: f.Boundary, Count: len(r.eng.Bookmarks()), Front: f.Front}
+	e := observe.Event{Action: observe.Boot, Kind: found.Marker.State.String(), Op: f.Boundary, Count: len(r.eng.Bookmarks()), Front: f.Front}
 	if f.Pending != nil {
 		e.Op = f.Pending.Boundary
 	}
@@ -72,7 +72,7 @@ func (r *Replica) traceStartup() {
 	before := cmp.Or(found.Resumed, &f)
 	r.emitIn(before, e)
 	for _, action := range found.Did {
-		if action == "PurgeComplete" {
+		if action == observe.PurgeComplete {
 			before = &f
 		}
 		r.emitIn(before, observe.Event{Action: action, Op: f.Boundary, Generation: f.Generation})
@@ -97,7 +97,7 @@ func (r *Replica) traceStartsAtSnapshot() {
 // traceJournal emits the trace events for a write of entries to the journal.
 func (r *Replica) traceJournal(entries []raftlog.Entry) {
 	if r.design.TracesPending && len(entries) > 0 {
-		r.emit(observe.Event{Action: "Journal", Op: entries[0].Op, Last: r.jr.Last()})
+		r.emit(observe.Event{Action: observe.Journal, Op: entries[0].Op, Last: r.jr.Last()})
 	}
 }
 
@@ -111,7 +111,7 @@ func (r *Replica) traceHeld(action observe.Action, q Request) {
 
 func (r *Replica) traceCommit(e *raftlog.Entry, c *command) {
 	if r.cfg.Sink != nil {
-		ev := requestEvent("Commit", &c.Request)
+		ev := requestEvent(observe.Commit, &c.Request)
 		ev.Op, ev.Term = e.Op, e.Term
 		r.emit(ev)
 	}
@@ -122,7 +122,7 @@ func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
 	if r.cfg.Sink == nil {
 		return
 	}
-	ev := observe.Event{Action: "Answer", Kind: req.Kind.String(), Offset: reply.Position.Offset, Count: int(reply.Count)}
+	ev := observe.Event{Action: observe.Answer, Kind: req.Kind.String(), Offset: reply.Position.Offset, Count: int(reply.Count)}
 	if req.Kind == op.GetBookmark || req.Kind == op.Poll && req.Strategy == op.Next {
 		ev.Key = req.Key.String()
 	}
@@ -175,5 +175,5 @@ func effectEvent(action observe.Action, n op.Number, eff *engine.Effect, base op
 }
 
 func refusalEvent(reason transfer.Reason) observe.Event {
-	return observe.Event{Action: "RefuseTransfer", Kind: string(reason)}
+	return observe.Event{Action: observe.RefuseTransfer, Kind: string(reason)}
 }

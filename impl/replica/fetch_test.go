@@ -95,7 +95,7 @@ func TestCatchesUpByTransfer(t *testing.T) {
 			c.history(10, 0)
 			require.NoError(t, c.boot(id))
 			c.reach("everything is everywhere", c.whole)
-			require.Equal(t, 1, c.count(id, "CommitInstall", ""), design)
+			require.Equal(t, 1, c.count(id, observe.CommitInstall, ""), design)
 			now := c.replicas[id-1].jr.State()
 			require.NotZero(t, now.Vote)
 			require.Equal(t, []uint64{promised.Term, promised.Vote}, []uint64{now.Term, now.Vote}, "it votes once in a term")
@@ -114,7 +114,7 @@ func TestCatchesUpByTransfer(t *testing.T) {
 			c.reach("everything is everywhere", c.whole)
 			c.same()
 			// Nothing of the old data directory is left, nor does the leader hold anything.
-			c.reach("reclaimed", func() bool { return c.count(id, "ReclaimOld", "") > 0 })
+			c.reach("reclaimed", func() bool { return c.count(id, observe.ReclaimOld, "") > 0 })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
 			require.Equal(t, []string{"h1/", "member"}, names)
@@ -142,7 +142,7 @@ func TestLeaderNeedsWhoFetches(t *testing.T) {
 	require.NoError(t, c.boot(other))
 	c.reach("a leader", func() bool { return c.leader() != 0 })
 	c.history(3, 0)
-	require.Equal(t, 1, c.count(behind, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(behind, observe.CommitInstall, ""))
 }
 
 // After compaction, a member that lost its disk or its unsynced data rejoins by snapshot.
@@ -160,9 +160,9 @@ func TestRejoinsByTransfer(t *testing.T) {
 			}
 			require.NoError(t, c.boot(id))
 			require.True(t, c.replicas[id-1].View().Joining)
-			before := c.count(id, "CommitInstall", "")
+			before := c.count(id, observe.CommitInstall, "")
 			c.reach("rejoined", c.whole)
-			require.Greater(t, c.count(id, "CommitInstall", ""), before)
+			require.Greater(t, c.count(id, observe.CommitInstall, ""), before)
 			c.same()
 		}
 	}
@@ -213,7 +213,7 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].upkeep.oldDirs })
 			}
 			c.disks[id-1].Arm(nil)
-			installed += c.count(id, "CommitInstall", "")
+			installed += c.count(id, observe.CommitInstall, "")
 			if *hit == "" {
 				break
 			}
@@ -223,7 +223,7 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 			c.history(3, 0)
 			c.reach("everything is everywhere after "+string(*hit), c.whole)
 			c.same()
-			resumed += c.count(id, "StageManifest", "resumed")
+			resumed += c.count(id, observe.StageManifest, "resumed")
 			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)

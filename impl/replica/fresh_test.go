@@ -53,7 +53,7 @@ type endOfPull struct {
 
 func (s endOfPull) Observe(e observe.Event) {
 	s.cluster.Observe(e)
-	if e.Action == "StageState" {
+	if e.Action == observe.StageState {
 		s.ended()
 	}
 }
@@ -80,6 +80,6 @@ func TestRefusesAtTheVeryEnd(t *testing.T) {
 		c.turn(func() bool { return refused >= 0 }, none)
 	}
 	require.Equal(t, []string{"not-above"}, c.refusals(id, refused))
-	require.Zero(t, c.count(id, "CommitInstall", ""))
+	require.Zero(t, c.count(id, observe.CommitInstall, ""))
 	require.Empty(t, r.staged)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
@@ -16,12 +17,12 @@ func TestReadWaitsForPurgeInPlace(t *testing.T) {
 	c.append("old")
 	r := c.replicas[0]
 	c.ask(&op.Request{Kind: op.Purge, Intent: 1})
-	for c.count(1, "PurgeBegin", "") == 0 {
+	for c.count(1, observe.PurgeBegin, "") == 0 {
 		require.True(t, c.step(1, Input{Work: true}))
 	}
 	c.token++
 	r.Look(Request{Token: c.token, Op: &op.Request{Kind: op.Poll, Strategy: op.First, Max: 1}})
-	for c.count(1, "PurgeComplete", "") == 0 {
+	for c.count(1, observe.PurgeComplete, "") == 0 {
 		require.NotContains(t, c.answers, c.token)
 		require.True(t, c.step(1, Input{Work: true}))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
@@ -176,7 +177,7 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	disk.Arm(nil)
 	l.calls = slices.Clone(disk.Calls())
 	for _, e := range l.events[seen:] {
-		l.committed = l.committed || e.Replica == id && e.Action == "CommitInstall"
+		l.committed = l.committed || e.Replica == id && e.Action == observe.CommitInstall
 	}
 	if at == "" {
 		return "", false
@@ -225,7 +226,7 @@ func (l *life) judgeOther(name string, r *Replica) {
 		l.of.suspects++
 	}
 	if !l.other {
-		require.Positive(l.t, l.count(l.of.id, "Rejoin", ""), name)
+		require.Positive(l.t, l.count(l.of.id, observe.Rejoin, ""), name)
 		require.EqualValues(l.t, engine.Bootstrap, r.applied, name)
 		kept := r.dir.Member
 		moved := datadir.FromTransfer(kept.Kept)
@@ -269,7 +270,7 @@ func TestInstallCrashPoints(t *testing.T) {
 			b := newBehind(t, x.Design, x.Policy)
 			base := b.life()
 			base.lives("nothing breaks", nil)
-			require.Equal(t, 1, base.count(b.id, "CommitInstall", ""))
+			require.Equal(t, 1, base.count(b.id, observe.CommitInstall, ""))
 			calls := base.calls
 			base.rest("nothing breaks")
 			first, second, n := map[string]int{}, map[string]int{}, 0 // by kind, and by step

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
 )
 
@@ -69,7 +70,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 	lead := c.leader()
 	c.replicas[id-1].offered(uint64(lead))
 	for range 1000 {
-		if c.count(id, "CommitInstall", "") > 0 {
+		if c.count(id, observe.CommitInstall, "") > 0 {
 			break
 		}
 		c.now += 10
@@ -87,7 +88,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	now := c.replicas[id-1].jr.State()
 	require.Equal(t, c.replicas[lead-1].jr.State().Term, now.Term)
 	require.Greater(t, now.Term, promised.Term)

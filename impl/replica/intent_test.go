@@ -20,7 +20,7 @@ func (c *cluster) tell(intents ...Intent) {
 func (c *cluster) purges() []op.Generation {
 	var out []op.Generation
 	for _, e := range c.events {
-		if e.Action == "Commit" && e.Kind == "purge" && e.Replica == 1 {
+		if e.Action == observe.Commit && e.Kind == "purge" && e.Replica == 1 {
 			out = append(out, e.Generation)
 		}
 	}
@@ -145,7 +145,7 @@ func TestReconcilerSurvivesLeaderChanges(t *testing.T) {
 func proposals(events []observe.Event) int {
 	seen := map[op.Number]bool{}
 	for _, e := range events {
-		if e.Action == "Commit" && e.Kind == "purge" {
+		if e.Action == observe.Commit && e.Kind == "purge" {
 			seen[e.Op] = true
 		}
 	}

@@ -177,7 +177,7 @@ func (r *Replica) traceStart(s *incarnationStart) {
 	if s.Incarnation == r.cfg.Incarnation && r.cfg.Base.Forced {
 		kind = "forced"
 	}
-	r.emit(observe.Event{Action: "NewIncarnation", Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
+	r.emit(observe.Event{Action: observe.NewIncarnation, Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
 }
 
 // inheritedEngine wraps the storage engine so that replaying an earlier incarnation's ops gives the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs/faultfs"
@@ -61,7 +62,7 @@ func TestIncarnationsAreTracedOnce(t *testing.T) {
 		c := thirdIncarnation(t, forced)
 		var got []string
 		for _, e := range c.events {
-			if e.Replica == c.leader() && e.Action == "NewIncarnation" {
+			if e.Replica == c.leader() && e.Action == observe.NewIncarnation {
 				got = append(got, fmt.Sprint(e.Count, " ", e.Kind))
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/internal/memberid"
+	"purgelab/impl/observe"
 	"purgelab/impl/storage/purge"
 	"purgelab/model/op"
 )
@@ -53,7 +54,7 @@ func TestUnmatchedBoundary(t *testing.T) {
 			require.Equal(t, id, memberid.Machine(r.dir.Member.ID))
 			require.NotEqual(t, uint64(id), r.dir.Member.ID)
 			c.reach("rejoined", c.whole)
-			require.Equal(t, compacted, c.count(id, "CommitInstall", "") > 0)
+			require.Equal(t, compacted, c.count(id, observe.CommitInstall, "") > 0)
 			c.same()
 		}
 	}

@@ -105,7 +105,7 @@ func (r *Replica) receiveJoin(id uint64) error {
 		return err
 	}
 	if r.cfg.Sink != nil { // in the trace, starting again from the disk is a process crash
-		r.cfg.Sink.Observe(observe.Event{Action: "ProcessCrash", Time: r.now, Replica: r.cfg.ID, Partition: r.cfg.Partition})
+		r.cfg.Sink.Observe(observe.Event{Action: observe.ProcessCrash, Time: r.now, Replica: r.cfg.ID, Partition: r.cfg.Partition})
 	}
 	s := r.restart()
 	s.cfg.Damaged = &RemovedError{id}
@@ -159,13 +159,13 @@ func (r *Replica) membershipChanged(changes []consensus.Changed) error {
 	for _, ch := range changes {
 		ch.Op = r.lineage.opOf(ch.Op)
 		r.group.ahead, r.group.changeTicks = append(r.group.ahead, ch), 0
-		r.emit(observe.Event{Action: "ChangeMembers", Op: ch.Op, Count: len(ch.Members.Voters)})
+		r.emit(observe.Event{Action: observe.ChangeMembers, Op: ch.Op, Count: len(ch.Members.Voters)})
 		joined, err := r.checkJoined(ch.Members)
 		if err != nil {
 			return err
 		}
 		if joined {
-			r.emit(observe.Event{Action: "Joined", Op: ch.Op})
+			r.emit(observe.Event{Action: observe.Joined, Op: ch.Op})
 		}
 	}
 	return nil

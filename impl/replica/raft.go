@@ -190,7 +190,7 @@ func (r *Replica) followRole() {
 	// and a power loss lets it win the same term again, so the trace must not show the election yet.
 	if leading && st.Term == r.raft.durableTerm && st.Term != r.raft.tracedTerm {
 		r.raft.tracedTerm = st.Term
-		r.emit(observe.Event{Action: "BecomeLeader", Term: st.Term})
+		r.emit(observe.Event{Action: observe.BecomeLeader, Term: st.Term})
 	}
 	if st.Term == r.raft.term && leading == r.raft.leading {
 		return

@@ -289,7 +289,7 @@ func (x *receiver) pull() *transfer.Pull {
 // installed reports whether the receiver runs on a snapshot of the sender.
 func (x *receiver) installed() bool {
 	return x.err == nil && x.running() && slices.ContainsFunc(x.events, func(e observe.Event) bool {
-		return e.Action == "CommitInstall" || e.Action == "CopyState"
+		return e.Action == observe.CommitInstall || e.Action == observe.CopyState
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
@@ -14,7 +15,7 @@ import (
 // trace event with index from.
 func (c *cluster) refusals(id, from int) (out []string) {
 	for _, e := range c.events[from:] {
-		if e.Replica == id && e.Action == "RefuseTransfer" {
+		if e.Replica == id && e.Action == observe.RefuseTransfer {
 			out = append(out, e.Kind)
 		}
 	}
@@ -103,6 +104,6 @@ func TestRefusesOffers(t *testing.T) {
 		require.Empty(t, c.replicas[id-1].staged)
 	}
 	c.reach("everything is everywhere", c.whole)
-	require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	c.same()
 }

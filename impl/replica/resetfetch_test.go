@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
@@ -57,12 +58,12 @@ func TestResetRecordCatchesUpByTransfer(t *testing.T) {
 		c.history(30, 0)
 		require.NoError(t, c.boot(id))
 		c.reach("everything is everywhere", c.whole)
-		require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+		require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 		c.alike()
 		c.learn(7)
 		c.history(5, 0)
 		c.alike()
-		require.Zero(t, c.count(id, "ResetRecord", ""))
+		require.Zero(t, c.count(id, observe.ResetRecord, ""))
 		for _, g := range []op.Generation{8, 9} {
 			c.learn(g)
 			c.history(2, 0)
@@ -101,12 +102,12 @@ func TestResetRecordTakesNoOlderGeneration(t *testing.T) {
 		}
 		c.settle()
 	}
-	require.Zero(t, c.count(id, "CommitInstall", ""))
-	require.Positive(t, c.count(id, "RefuseTransfer", "rewinds"))
+	require.Zero(t, c.count(id, observe.CommitInstall, ""))
+	require.Positive(t, c.count(id, observe.RefuseTransfer, "rewinds"))
 	c.learn(4)
 	c.history(10, 0)
 	c.reach("everything is everywhere", c.whole)
-	require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	c.alike()
 }
 
@@ -136,7 +137,7 @@ func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 		c.history(15, 0)
 		require.NoError(t, c.boot(id))
 		c.reach("everything is everywhere", c.whole)
-		require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+		require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 		require.Less(t, c.replicas[id-1].applied, floor)
 		c.history(30, 0)
 		c.reach("everything is everywhere", c.whole)
@@ -160,7 +161,7 @@ func TestResetRecordBeginsAnewAfterATransfer(t *testing.T) {
 	c.history(30, 0)
 	require.NoError(t, c.boot(id))
 	c.reach("everything is everywhere", c.whole)
-	require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	c.loseAll()
 	for k := range c.replicas {
 		require.NoError(t, c.boot(k+1))
@@ -202,7 +203,7 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].upkeep.oldDirs })
 			}
 			c.disks[id-1].Arm(nil)
-			installed += c.count(id, "CommitInstall", "")
+			installed += c.count(id, observe.CommitInstall, "")
 			if *hit == "" {
 				break
 			}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
@@ -145,7 +146,7 @@ func TestStrandedFollowerRefusesASnapshotForABase(t *testing.T) {
 	request := &Message{From: other, To: small, Incarnation: 1, Member: 99, Base: &BasePart{}, Transfer: &transfer.Message{Request: &transfer.Request{}}}
 	_, err := r.Step(Input{Message: request})
 	require.NoError(t, err)
-	require.Equal(t, 1, c.count(small, "RefuseTransfer", string(transfer.Behind)))
+	require.Equal(t, 1, c.count(small, observe.RefuseTransfer, string(transfer.Behind)))
 }
 
 func TestStrandedFollowerSkipsAgain(t *testing.T) {

@@ -103,7 +103,7 @@ func (r *Replica) abandonFetch() {
 	r.fetch = nil
 	if f != nil && f.pull != nil {
 		f.pull.Close()
-		r.emit(observe.Event{Action: "DropTransfer", Op: f.pull.Manifest().Point.Applied})
+		r.emit(observe.Event{Action: observe.DropTransfer, Op: f.pull.Manifest().Point.Applied})
 	}
 }
 
@@ -272,7 +272,7 @@ func (r *Replica) beginPull(m *transfer.Manifest) error {
 		kind = "resumed"
 	}
 	r.emit(observe.Event{
-		Action: "StageManifest", Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary,
+		Action: observe.StageManifest, Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary,
 		Kind: kind, Count: int(p.Left()), Last: r.heldUpTo(m), Key: r.dir.Staging, Peer: peer,
 	})
 	r.requestNext(peer)
@@ -405,7 +405,7 @@ func (r *Replica) install(m *transfer.Manifest) error {
 	next.report.Suspect, next.cfg.Sink, next.upkeep.oldDirs = r.report.Suspect, r.cfg.Sink, true
 	next.skipping.safe = r.skipping.safe
 	r.replaceWith(next)
-	r.emit(observe.Event{Action: "CommitInstall", Op: m.Point.Applied, Term: m.Term, Last: held, Key: r.dir.Member.DataDir})
+	r.emit(observe.Event{Action: observe.CommitInstall, Op: m.Point.Applied, Term: m.Term, Last: held, Key: r.dir.Member.DataDir})
 	for _, e := range startupEvents {
 		e.Time = r.now
 		r.cfg.Sink.Observe(e)

@@ -111,7 +111,7 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 			return r.cannotOffer(err)
 		}
 		o.warnedTooBig, o.generation = false, m.Point.Generation
-		r.emit(observe.Event{Action: "OfferTransfer", Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary, Last: committed})
+		r.emit(observe.Event{Action: observe.OfferTransfer, Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary, Last: committed})
 	}
 	r.sendTransfer(from.From, &transfer.Message{Offer: m, ID: m.ID()})
 	return nil

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/observe"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/storage/record"
 
@@ -37,7 +38,7 @@ func TestStagingInAFormerDataDirectory(t *testing.T) {
 	require.NoError(t, c.boot(id))
 	require.Equal(t, "h1", c.replicas[id-1].dir.Staging)
 	c.reach("everything is everywhere", c.whole)
-	require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	require.Equal(t, "h1", c.replicas[id-1].View().Home)
 	c.same()
 	for _, power := range []bool{false, true} {
@@ -71,6 +72,6 @@ func TestStagingDirectoryIsReusedWithoutCompaction(t *testing.T) {
 	names, err := c.disks[id-1].FS().List("p0")
 	require.NoError(t, err)
 	require.Equal(t, []string{"h1/", "member"}, names)
-	require.Equal(t, 1, c.count(id, "CommitInstall", ""))
+	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	c.same()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
 )
 
@@ -34,6 +35,6 @@ func TestTooLargeSnapshotWarnsOnce(t *testing.T) {
 	c.history(30, 0)
 	require.NoError(t, c.boot(id))
 	c.reach("it has what the others have", c.whole)
-	require.Positive(t, c.count(c.leader(), "OfferTransfer", ""))
+	require.Positive(t, c.count(c.leader(), observe.OfferTransfer, ""))
 	require.Equal(t, 2, warningsAfter(transfer.TooLarge))
 }

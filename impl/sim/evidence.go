@@ -98,18 +98,18 @@ func (e *evidence) losePower() {
 func (k *inspector) followEvidence(e *observe.Event) {
 	x := &k.machines[e.Replica].members[e.Partition].evidence
 	switch e.Action {
-	case "Commit":
+	case observe.Commit:
 		k.followCommit(x.current(), e)
-	case "Materialize", "PurgeComplete":
+	case observe.Materialize, observe.PurgeComplete:
 		x.owe(&k.shards.lines[e.Partition].commits, e.Applied)
 	case observe.Discard:
 		k.followDiscard(e)
-	case "Rejoin":
+	case observe.Rejoin:
 		x.voter, x.acked = false, 0
-	case "Checkpoint":
+	case observe.Checkpoint:
 		x.checkpoint, x.due = e.Op, cmp.Or(x.due, e.Action)
-	case "Boot", "CommitInstall", "Joined", "ChangeMembers":
-		if x.due == "" || x.due == "Checkpoint" {
+	case observe.Boot, observe.CommitInstall, observe.Joined, observe.ChangeMembers:
+		if x.due == "" || x.due == observe.Checkpoint {
 			x.due = e.Action
 		}
 	}
@@ -181,7 +181,7 @@ func (k *inspector) checkRenounced(m *machine, h int, damage error) {
 	s := &m.members[h]
 	if v := s.Replica.View(); !v.Sealed && !v.Copying && v.Member == s.evidence.member {
 		err := fmt.Errorf("it still runs as member %x, although it was told that this member's data is damaged (%v)", v.Member, damage)
-		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: damagedMemberRuns, action: "Boot"})
+		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: damagedMemberRuns, action: observe.Boot})
 	}
 }
 

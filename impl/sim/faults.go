@@ -150,7 +150,7 @@ func (f *Faults) Healthy() bool {
 // crashes some receivers just before they fsync a downloaded file, and restarts them in time to resume.
 func (f *Faults) followTransfer(e *observe.Event, r *rand.Rand) {
 	m := &f.machines[e.Replica]
-	if e.Action == "StageManifest" && e.Count > 0 && f.transferCrashes < f.o.TransferCrashes && m.aim == nil && !f.patient && r.IntN(2) == 0 {
+	if e.Action == observe.StageManifest && e.Count > 0 && f.transferCrashes < f.o.TransferCrashes && m.aim == nil && !f.patient && r.IntN(2) == 0 {
 		f.transferCrashes++
 		m.arm(&Aim{Label: "transfer.chunk.sync", Nth: 1 + r.IntN(2), Down: Millisecond})
 	}

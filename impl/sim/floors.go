@@ -79,15 +79,15 @@ func (f *floors) next(g op.Generation) (floor, bool) {
 func (k *floorKeeper) follow(e *observe.Event) {
 	f := &k.byShard[e.Partition]
 	switch e.Action {
-	case "ResetFrontier":
+	case observe.ResetFrontier:
 		if _, known := f.next(e.Generation - 1); !known {
 			f.begun, f.begunBy = floor{e.Generation, e.Op}, e.Replica
 		}
-	case "BecomeLeader":
+	case observe.BecomeLeader:
 		if e.Replica != f.begunBy { // a new leader may begin a reset before it reports its election
 			f.begun = floor{}
 		}
-	case "ResetRecord":
+	case observe.ResetRecord:
 		f.record(floor{e.Generation, e.Op})
 		if g := &k.machines[e.Replica].members[e.Partition].gate; g.last != nil {
 			// The follower rejects this message if it lacks earlier entries, and the leader then resends them.

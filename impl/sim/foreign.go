@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
@@ -223,5 +224,5 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].Stop()
 	err := errors.New("the replica started on another replica's disk instead of rejecting it")
-	c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: foreignDiskAccepted, action: "Boot"})
+	c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: foreignDiskAccepted, action: observe.Boot})
 }

@@ -125,7 +125,7 @@ func (c *Cluster) reopen(m *machine, h int, err error) {
 func (c *Cluster) replaceMember(m *machine, h int) {
 	s := &m.members[h]
 	s.Stop()
-	c.trace.of[m.ID][h].Observe(observe.Event{Action: "ProcessCrash"})
+	c.trace.of[m.ID][h].Observe(observe.Event{Action: observe.ProcessCrash})
 	s.damaged = errRebuild
 	m.current[c.shards.list[h].partition] = noShard
 	c.followPlane(m)

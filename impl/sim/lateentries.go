@@ -27,7 +27,7 @@ func (n *Links) keepLostEntries(p packet) {
 
 // releaseLostEntries delivers the saved messages in their order, soon after a transfer begins.
 func (n *Links) releaseLostEntries(e *observe.Event) {
-	if e.Action != "StageManifest" {
+	if e.Action != observe.StageManifest {
 		return
 	}
 	to := replicaID{e.Replica, int(e.Partition)}

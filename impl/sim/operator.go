@@ -85,7 +85,7 @@ func (o *operator) repair(h int) bool {
 // next incarnation then include a log that is new, incomplete or set aside.
 func (o *operator) sealAfterRecovery(e *observe.Event) {
 	h := int(e.Partition)
-	recovers := e.Action == "Rejoin" || e.Action == "Joined" || e.Action == "CommitInstall"
+	recovers := e.Action == observe.Rejoin || e.Action == observe.Joined || e.Action == observe.CommitInstall
 	if !recovers || o.o.Repairs == 0 || o.o.Replicas == 1 || o.seals == o.o.RecoverySeals || o.rand.IntN(2) == 0 {
 		return
 	}

@@ -24,11 +24,11 @@ type journalProgress struct {
 
 func (p *journalProgress) follow(e *observe.Event) {
 	switch e.Action {
-	case "Boot":
+	case observe.Boot:
 		*p = journalProgress{checkpoint: e.Applied}
-	case "Checkpoint":
+	case observe.Checkpoint:
 		p.checkpoint = e.Op
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		p.checkpoint = e.Applied
 	}
 }

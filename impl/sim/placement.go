@@ -207,7 +207,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		c.inspector.checkRenounced(m, h, damage)
 	}
 	if c.o.Design.Agrees() {
-		s.evidence.due = "Boot" // a replica that copies its base does not report its boot
+		s.evidence.due = observe.Boot // a replica that copies its base does not report its boot
 		c.inspector.trySeals(m, h)
 	}
 	c.inspector.auditStartup(m, op.Partition(h), Suspicion(s.Replica, c.o.mayLoseWrites()))

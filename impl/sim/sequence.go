@@ -65,7 +65,7 @@ func (c *Cluster) beginSequence(h int) {
 	g := op.Generation(0)
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
-		c.trace.of[id][h].Observe(observe.Event{Action: "BeginSequence"})
+		c.trace.of[id][h].Observe(observe.Event{Action: observe.BeginSequence})
 		m.members[h].exists = false
 		at := c.shards.list[h]
 		n, err := m.PurgedTo(at.partition, at.incarnation)

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 
+	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
@@ -65,7 +66,7 @@ func (k *inspector) closeReplica(m *machine, h int, reopen bool) {
 		return
 	}
 	fail := func(failed check, err error) {
-		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: exportPanic(err), check: failed, action: "Shutdown"})
+		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: exportPanic(err), check: failed, action: observe.Shutdown})
 	}
 	last := s.Replica.View().Last
 	switch err := safely(r.Close); {

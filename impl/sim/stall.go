@@ -22,9 +22,9 @@ type stalls struct {
 }
 
 var stallPoints = []observe.Event{
-	{Action: "Commit", Asks: op.Poll}, {Action: "Commit", Asks: op.Poll}, {Action: "Commit", Asks: op.Purge}, {Action: "Commit", Asks: op.Append},
-	{Action: "PurgeBegin"}, {Action: "PurgeSwitch"}, {Action: "BecomeLeader"}, {Action: "ChangeMembers"},
-	{Action: "OfferTransfer"}, {Action: "StageManifest"}, {Action: "Answer"},
+	{Action: observe.Commit, Asks: op.Poll}, {Action: observe.Commit, Asks: op.Poll}, {Action: observe.Commit, Asks: op.Purge}, {Action: observe.Commit, Asks: op.Append},
+	{Action: observe.PurgeBegin}, {Action: observe.PurgeSwitch}, {Action: observe.BecomeLeader}, {Action: observe.ChangeMembers},
+	{Action: observe.OfferTransfer}, {Action: observe.StageManifest}, {Action: observe.Answer},
 }
 
 const minStall, maxStall = 300 * Millisecond, 900 * Millisecond
@@ -39,7 +39,7 @@ func newStalls(env *env) *stalls {
 // an election, so the leader can change between two actions that are normally microseconds apart. Each
 // run picks one event type that may trigger a hang. If that type is a commit, only the leader hangs.
 func (s *stalls) noteStallPoint(e *observe.Event, leader int) {
-	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == leader) {
+	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != observe.Commit || e.Replica == leader) {
 		s.due = s.count < s.o.Stalls && !s.patient && s.rand.IntN(3) == 0
 	}
 }

@@ -47,11 +47,11 @@ func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 		pulling[e.Replica] = false
 	}
 	switch e.Action {
-	case "Compact":
+	case observe.Compact:
 		m.Compacted++
-	case "OfferTransfer":
+	case observe.OfferTransfer:
 		m.Offered++
-	case "StageManifest":
+	case observe.StageManifest:
 		end()
 		pulling[e.Replica] = true
 		if e.Kind == "resumed" {
@@ -63,17 +63,17 @@ func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 			m.Started++
 		}
 		p.from[e.Replica] = e.Peer
-	case "CommitInstall":
+	case observe.CommitInstall:
 		m.Completed++
 		pulling[e.Replica] = false
-	case "CopyState": // the base of a new incarnation, which may need no transfer
+	case observe.CopyState: // the base of a new incarnation, which may need no transfer
 		if pulling[e.Replica] {
 			m.Completed++
 		}
 		pulling[e.Replica] = false
-	case "DropTransfer", "ProcessCrash", "PowerLoss":
+	case observe.DropTransfer, observe.ProcessCrash, observe.PowerLoss:
 		end()
-	case "RefuseTransfer":
+	case observe.RefuseTransfer:
 		if m.Refused == nil {
 			m.Refused = make([]int, len(transfer.Reasons))
 		}
@@ -82,9 +82,9 @@ func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 				m.Refused[i]++
 			}
 		}
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		m.purge(op.Number(e.Generation), p)
-	case "Materialize":
+	case observe.Materialize:
 		if d == replica.Advance && e.Kind == "advance" {
 			m.purge(e.Op, p)
 		}

@@ -123,7 +123,7 @@ func (k *inspector) trySeals(m *machine, h int) {
 	x, v := &m.members[h].evidence, m.members[h].Replica.View()
 	after := x.due
 	x.due = ""
-	if after != "Checkpoint" { // a checkpoint does not show that the replica has recovered from anything
+	if after != observe.Checkpoint { // a checkpoint does not show that the replica has recovered from anything
 		x.follow(&v)
 	}
 	x.discarded = x.discarded && (v.Discarded || v.Skips || v.Sealed || v.Copying || v.Joining)
@@ -138,16 +138,16 @@ func (k *inspector) trySeals(m *machine, h int) {
 	k.sealsTried[point] = true
 	report := k.trySeal(m, h, &v)
 	log := report.Evidence
-	if err := x.checkRemovalReported(report, &v); err != nil && after == "Checkpoint" {
+	if err := x.checkRemovalReported(report, &v); err != nil && after == observe.Checkpoint {
 		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: shortLogCounts.after(describeTrial(nil))})
 	}
-	if after == "CommitInstall" || after == "Joined" { // the log has moved to another directory
+	if after == observe.CommitInstall || after == observe.Joined { // the log has moved to another directory
 		if found := k.trySeal(m, h, &v, corruptMember).Evidence; log.Above(found) {
 			err := fmt.Errorf("it does not offer its readable log, which ends at index %d of term %d, to the next incarnation", log.Last, log.Term)
 			k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: logNotReported.after(describeTrial([]trialStep{corruptMember}))})
 		}
 	}
-	if after == "Checkpoint" && x.discarded {
+	if after == observe.Checkpoint && x.discarded {
 		k.trySeal(m, h, &v, powerLoss)
 	}
 	var trials [][]trialStep
@@ -155,7 +155,7 @@ func (k *inspector) trySeals(m *machine, h int) {
 	case k.o.Replicas == 1 || m.store != nil: // a restart would use the real store
 	case damaged && !x.voter:
 		trials = secondFailures
-	case after == "Checkpoint" && x.voter && !damaged:
+	case after == observe.Checkpoint && x.voter && !damaged:
 		trials = firstFailures
 	}
 	for _, steps := range trials {

@@ -63,10 +63,10 @@ func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Mess
 // checkWithheld fails the run if a commit shows that the leader has sent an append to a full disk which it did not need.
 func (k *inspector) checkWithheld(e *observe.Event) {
 	s := &k.machines[e.Replica].members[e.Partition]
-	if e.Action == "ChangeMembers" {
+	if e.Action == observe.ChangeMembers {
 		clear(s.full.until) // the messages of this step were sent to another group
 	}
-	if e.Action != "Commit" || e.Asks != op.Append {
+	if e.Action != observe.Commit || e.Asks != op.Append {
 		return
 	}
 	if to, ok := s.full.sent[entryID{s.Incarnation, e.Op, e.Term}]; ok {

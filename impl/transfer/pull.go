@@ -165,7 +165,7 @@ func (p *Pull) Step() (done bool, did observe.Action, err error) {
 		return false, "", err
 	}
 	p.sealed = true
-	return true, "StageState", nil
+	return true, observe.StageState, nil
 }
 
 // Close closes the files. The stored data stays, so that another Begin can resume.

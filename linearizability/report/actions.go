@@ -103,13 +103,13 @@ func eventFacts(e *observe.Event) string {
 			facts = append(facts, fmt.Sprintf(format, args...))
 		}
 	}
-	add(e.Op > 0 && e.Action != "Boot", "op %d", e.Op)
+	add(e.Op > 0 && e.Action != observe.Boot, "op %d", e.Op)
 	switch {
-	case e.Action == "Boot":
+	case e.Action == observe.Boot:
 		add(e.Kind == "begun", "finds an unfinished purge")
 	case e.Kind == "append":
 		add(true, "append of %d", e.Count)
-		add(e.Action != "Commit", "at offset %d", e.Offset)
+		add(e.Action != observe.Commit, "at offset %d", e.Offset)
 	case e.Kind == "store":
 		add(true, "bookmark %s = %d", e.Key, e.Offset)
 	case e.Kind == "delete":
@@ -125,11 +125,11 @@ func eventFacts(e *observe.Event) string {
 	case e.Kind == "get-bookmark", e.Kind == "list-offsets":
 		add(true, "%s, offset %d", strings.TrimSpace(e.Kind+" "+e.Key), e.Offset)
 	case e.Kind == "other":
-		add(e.Action == "Materialize", "no effect")
+		add(e.Action == observe.Materialize, "no effect")
 	default:
 		add(e.Kind != "", "%s", e.Kind)
 	}
 	add(e.Kind == "purge" || actions[string(e.Action)].kind == purging, "generation %d", e.Generation)
-	add(e.Action == "BecomeLeader", "term %d", e.Term)
+	add(e.Action == observe.BecomeLeader, "term %d", e.Term)
 	return strings.Join(facts, ", ")
 }

@@ -159,7 +159,7 @@ func newCollector(r *Run, budget int) *collector {
 	}
 	for _, v := range r.Violations {
 		d := violationData{At: v.At, Partition: v.Partition, Replica: v.Replica, Event: v.Event, Action: v.Action, Ops: v.Ops, Lost: v.Lost}
-		if v.Action == "Answer" {
+		if v.Action == observe.Answer {
 			d.read, _, _ = strings.Cut(v.Request, " ")
 		}
 		c.data.Violations = append(c.data.Violations, d)
@@ -355,8 +355,8 @@ func eventSteps(events []candidate[tracedEvent]) []step {
 			Action: excerpt.Name(string(e.Action)), Kind: a.kind, Text: stepText(a, eventFacts(e)), States: map[int][]string{},
 		}
 		// In the advance design, a purge is an op that deletes all records.
-		if e.Action == "Commit" && (e.Kind == "purge" || e.Kind == "advance" && e.Offset < 0) ||
-			e.Action == "Materialize" && e.Kind == "advance" && e.Start == e.End {
+		if e.Action == observe.Commit && (e.Kind == "purge" || e.Kind == "advance" && e.Offset < 0) ||
+			e.Action == observe.Materialize && e.Kind == "advance" && e.Start == e.End {
 			s.Kind = purging
 		}
 		before := previous[e.Partition]

@@ -102,39 +102,39 @@ func newTracker(replicas int) *tracker {
 
 // observe applies an event and returns the states after it.
 func (t *tracker) observe(e *observe.Event) []*replicaState {
-	if e.Action == "Reply" || e.Action == "NoReply" {
+	if e.Action == observe.Reply || e.Action == observe.NoReply {
 		return t.states // these events do not carry the replica's state
 	}
 	i := e.Replica - 1
 	s := *t.states[i]
 	t.states = slices.Clone(t.states)
 	t.states[i] = &s
-	if e.Incarnation > s.incarnation && e.Action == "Boot" {
+	if e.Incarnation > s.incarnation && e.Action == observe.Boot {
 		t.term = 0 // terms restart
 	}
 	switch e.Action {
-	case "ProcessCrash", "PowerLoss", "BeginSequence", "Rejoin":
+	case observe.ProcessCrash, observe.PowerLoss, observe.BeginSequence, observe.Rejoin:
 		s.down, s.leader = true, false
-	case "CommitInstall": // the Boot that follows has the snapshot's state
+	case observe.CommitInstall: // the Boot that follows has the snapshot's state
 		s.installing, s.leader = true, false
-	case "Boot":
+	case observe.Boot:
 		t.boot(&s, e)
-	case "Serve":
+	case observe.Serve:
 		s.serving = true
-	case "BecomeLeader":
+	case observe.BecomeLeader:
 		t.elect(&s, e.Term)
-	case "PurgeBegin", "ResetFrontier":
+	case observe.PurgeBegin, observe.ResetFrontier:
 		s.purging = true
-	case "ResetRecord":
+	case observe.ResetRecord:
 		s.generation, s.boundary = e.Generation, e.Op
-	case "UnlinkBookmarks":
+	case observe.UnlinkBookmarks:
 		t.setBookmarks(i, &s, bookmarks{since: e.Applied})
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		if s.generation, s.purging = e.Generation, false; e.Op > 0 {
 			s.boundary = cmp.Or(e.Boundary, e.Op)
 		}
 		t.setBookmarks(i, &s, bookmarks{since: e.Applied})
-	case "Materialize":
+	case observe.Materialize:
 		t.apply(&s, e)
 	}
 	if !s.down && !s.installing {

@@ -15,16 +15,16 @@ func TestTrackerRestoresBookmarksAtBoot(t *testing.T) {
 	tr := newTracker(2)
 	after := func(e observe.Event) []string { return tr.observe(&e)[e.Replica-1].cells() }
 	bookmarksAfter := func(e observe.Event) string { return after(e)[len(replicaRows)-1] }
-	after(observe.Event{Replica: 1, Action: "Boot", Applied: 1})
-	after(observe.Event{Replica: 1, Action: "Materialize", Op: 2, Applied: 2, Kind: "store", Key: "a", Offset: 3})
-	require.Equal(t, "a=5", bookmarksAfter(observe.Event{Replica: 1, Action: "Materialize", Op: 3, Applied: 3, Kind: "store", Key: "a", Offset: 5}))
-	require.Equal(t, "a=5", bookmarksAfter(observe.Event{Replica: 2, Action: "Boot", Applied: 3, Count: 1}), "from a snapshot")
-	require.Equal(t, []string{"installing a snapshot"}, after(observe.Event{Replica: 1, Action: "CommitInstall"}))
-	require.Equal(t, []string{"down"}, after(observe.Event{Replica: 1, Action: "PowerLoss"}))
-	require.Equal(t, "a=3", bookmarksAfter(observe.Event{Replica: 1, Action: "Boot", Applied: 2, Count: 1}), "from its checkpoint")
+	after(observe.Event{Replica: 1, Action: observe.Boot, Applied: 1})
+	after(observe.Event{Replica: 1, Action: observe.Materialize, Op: 2, Applied: 2, Kind: "store", Key: "a", Offset: 3})
+	require.Equal(t, "a=5", bookmarksAfter(observe.Event{Replica: 1, Action: observe.Materialize, Op: 3, Applied: 3, Kind: "store", Key: "a", Offset: 5}))
+	require.Equal(t, "a=5", bookmarksAfter(observe.Event{Replica: 2, Action: observe.Boot, Applied: 3, Count: 1}), "from a snapshot")
+	require.Equal(t, []string{"installing a snapshot"}, after(observe.Event{Replica: 1, Action: observe.CommitInstall}))
+	require.Equal(t, []string{"down"}, after(observe.Event{Replica: 1, Action: observe.PowerLoss}))
+	require.Equal(t, "a=3", bookmarksAfter(observe.Event{Replica: 1, Action: observe.Boot, Applied: 2, Count: 1}), "from its checkpoint")
 	require.Equal(t, []string{"recovering", "1", "1", "op 4", "4", "0", "0", "none"},
-		after(observe.Event{Replica: 1, Action: "PurgeComplete", Op: 4, Applied: 4, Generation: 1}))
-	require.Equal(t, "(some unknown)", bookmarksAfter(observe.Event{Replica: 1, Action: "Boot", Op: 4, Applied: 4, Generation: 1, Count: 2}))
+		after(observe.Event{Replica: 1, Action: observe.PurgeComplete, Op: 4, Applied: 4, Generation: 1}))
+	require.Equal(t, "(some unknown)", bookmarksAfter(observe.Event{Replica: 1, Action: observe.Boot, Op: 4, Applied: 4, Generation: 1, Count: 2}))
 }
 
 // In a correct run, the replica states that the report reconstructs agree with the replicas'
@@ -41,10 +41,10 @@ func TestTrackedStatesOfCorrectRuns(t *testing.T) {
 			require.Contains(t, actions, string(e.Action))
 			states := tr.observe(&e)
 			own := states[e.Replica-1]
-			if e.Action == "Reply" && !own.down {
+			if e.Action == observe.Reply && !own.down {
 				require.Positive(t, own.applied, "a reply must leave the replica's state as it was")
 			}
-			if e.Action == "Answer" && e.Kind == "get-bookmark" {
+			if e.Action == observe.Answer && e.Kind == "get-bookmark" {
 				require.Equal(t, e.Generation, own.generation)
 				if offset, ok := own.bookmarks.offsets[e.Key]; ok {
 					answers++

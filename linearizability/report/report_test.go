@@ -55,32 +55,32 @@ func sample() Page {
 		t.Events = append(t.Events, observe.Event{Time: at, Replica: id, Action: a, Op: n, Generation: g})
 	}
 	for id := 1; id <= 3; id++ {
-		ev(0, id, "Boot", 0, 0)
-		ev(4, id, "Serve", 0, 0)
+		ev(0, id, observe.Boot, 0, 0)
+		ev(4, id, observe.Serve, 0, 0)
 	}
-	ev(8, 2, "BecomeLeader", 2, 0)
-	ev(400, 2, "Commit", 41, 1)
+	ev(8, 2, observe.BecomeLeader, 2, 0)
+	ev(400, 2, observe.Commit, 41, 1)
 	t.Events[len(t.Events)-1].Kind = "purge"
 	for id := 1; id <= 3; id++ {
 		at := 400 + int64(id)*6
-		ev(at, id, "PurgeBegin", 41, 1)
+		ev(at, id, observe.PurgeBegin, 41, 1)
 		if id == 3 {
-			ev(at+3, id, "PowerLoss", 0, 0)
-			ev(at+40, id, "Boot", 41, 0)
+			ev(at+3, id, observe.PowerLoss, 0, 0)
+			ev(at+40, id, observe.Boot, 41, 0)
 			at += 50
 		}
-		ev(at+9, id, "PurgeSwitch", 41, 1)
-		ev(at+15, id, "PurgeComplete", []op.Number{40, 41, 41}[id-1], 1)
+		ev(at+9, id, observe.PurgeSwitch, 41, 1)
+		ev(at+15, id, observe.PurgeComplete, []op.Number{40, 41, 41}[id-1], 1)
 		if id == 3 {
-			ev(at+22, id, "Serve", 0, 1)
+			ev(at+22, id, observe.Serve, 0, 1)
 		}
 	}
-	ev(800, 2, "ProcessCrash", 0, 0)
-	ev(850, 1, "BecomeLeader", 60, 1)
-	ev(900, 2, "Boot", 60, 1)
-	ev(920, 2, "Serve", 60, 1)
-	ev(1000, 1, "PurgeDuplicate", 70, 1)
-	ev(1200, 1, "Checkpoint", 80, 1)
+	ev(800, 2, observe.ProcessCrash, 0, 0)
+	ev(850, 1, observe.BecomeLeader, 60, 1)
+	ev(900, 2, observe.Boot, 60, 1)
+	ev(920, 2, observe.Serve, 60, 1)
+	ev(1000, 1, observe.PurgeDuplicate, 70, 1)
+	ev(1200, 1, observe.Checkpoint, 80, 1)
 	slices.SortStableFunc(t.Events, func(a, b observe.Event) int { return int(a.Time - b.Time) })
 	return Page{
 		Title: "purgelab demo", Lead: "Design ordered, persisted, 3 replicas.", Verdict: Fail,
@@ -208,13 +208,13 @@ func TestCheckedHistory(t *testing.T) {
 
 func TestViolationOfAnInvariantHighlightsTheRead(t *testing.T) {
 	r := Run{
-		Violations: []Violation{{At: 5, Replica: 1, Action: "Answer", Request: "poll first max 1", Ops: []op.Number{43}}, {At: 6, Answered: true}},
+		Violations: []Violation{{At: 5, Replica: 1, Action: observe.Answer, Request: "poll first max 1", Ops: []op.Number{43}}, {At: 6, Answered: true}},
 		Timeline: Timeline{Operations: []Operation{
 			{Name: "poll", Start: 1, End: 2, Outcome: "ok"}, {Name: "append", Start: 3, End: 6, Outcome: "ok"}, {Name: "poll", Start: 4, End: 7, Outcome: "ok"},
 		}},
 	}
 	d := dataOf(t, render(t, Page{Runs: []Run{r}}))
-	require.Equal(t, violationData{At: 5, Replica: 1, Ops: []op.Number{43}, Action: "Answer"}, d.Violations[0])
+	require.Equal(t, violationData{At: 5, Replica: 1, Ops: []op.Number{43}, Action: observe.Answer}, d.Violations[0])
 	for i, want := range []map[int]int{nil, {1: 0}, {0: 0}} {
 		require.Equal(t, want, d.Operations.Items[i].Involved)
 	}

@@ -30,7 +30,7 @@ func longRun(n int, payload string, each func()) Run {
 		}
 	}
 	events := func(yield func(observe.Event, error) bool) {
-		for i := 0; i < 3*n && yield(observe.Event{Time: int64(i / 3), Replica: i%3 + 1, Action: "Boot"}, nil); i++ {
+		for i := 0; i < 3*n && yield(observe.Event{Time: int64(i / 3), Replica: i%3 + 1, Action: observe.Boot}, nil); i++ {
 			each()
 		}
 	}

@@ -97,7 +97,7 @@ func TestOperatorUsesEveryRepair(t *testing.T) {
 	var sealed, forced, rebuilt bool
 	for seed := uint64(1); seed <= 20 && !(sealed && forced && rebuilt); seed++ {
 		r := requirePass(t, Settings{Seed: seed, Ops: 150, Clients: 1, Tune: "repairs=5,fsync-ms=20"})
-		sealed, forced, rebuilt = sealed || traced(r, "NewIncarnation", ""), forced || traced(r, "NewIncarnation", "forced"), rebuilt || traced(r, "Rejoin", "")
+		sealed, forced, rebuilt = sealed || traced(r, observe.NewIncarnation, ""), forced || traced(r, observe.NewIncarnation, "forced"), rebuilt || traced(r, observe.Rejoin, "")
 	}
 	require.Equal(t, []bool{true, true, true}, []bool{sealed, forced, rebuilt})
 }
@@ -105,7 +105,7 @@ func TestOperatorUsesEveryRepair(t *testing.T) {
 func TestTransferCrashesResumeTransfers(t *testing.T) {
 	lag := &faults.Plan{Faults: []faults.Fault{{At: 100, For: 1500, Kind: faults.ProcessCrash, Replicas: []int{2}}}}
 	someSeed(t, Settings{Ops: 200, Clients: 2, Design: "advance", Plan: lag, CompactOps: 4, Tune: "transfer-crashes=10"}, func(r *Result) bool {
-		return r.Effects.AtCall > 0 && traced(r, "StageManifest", "resumed") && r.Violated() == nil
+		return r.Effects.AtCall > 0 && traced(r, observe.StageManifest, "resumed") && r.Violated() == nil
 	})
 }
 

@@ -67,49 +67,49 @@ func (c *coverageCounter) observe(e *observe.Event) {
 	p := &c.partitions[e.Partition]
 	r := &p.replicas[e.Replica]
 	switch e.Action {
-	case "Commit":
+	case observe.Commit:
 		repeated := e.Kind == "purge" && e.Generation <= r.generation
 		if repeated && e.Start < e.End && e.Op > p.counted {
 			p.counted = e.Op
 			c.Retries++
 		}
 		return
-	case "RetryPurge":
+	case observe.RetryPurge:
 		if e.Start < e.End {
 			c.Retries++
 		}
 		return
-	case "PurgeBegin", "ResetFrontier":
+	case observe.PurgeBegin, observe.ResetFrontier:
 		r.removing = r.purging && r.removing || r.start < r.end
 		r.purging = true
 		return
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		if r.removing && e.Generation > p.generation {
 			p.generation = e.Generation
 			c.Purges++
 		}
 		r.purging, r.removing = false, false
-	case "Materialize":
+	case observe.Materialize:
 		if c.advance && e.Kind == "advance" && e.Start > r.start && e.Op > p.counted {
 			p.counted = e.Op
 			c.Purges++
 		}
-	case "Rejoin": // the replica has discarded its state, so it has no purge to recover
+	case observe.Rejoin: // the replica has discarded its state, so it has no purge to recover
 		*r = replicaProgress{}
 		return
-	case "Boot":
+	case observe.Boot:
 		if r.purging || c.advance && e.Start < r.start {
 			c.Recoveries++
 		}
 		r.purging = false
-	case "CommitInstall":
+	case observe.CommitInstall:
 		if e.Generation > r.generation || c.advance && e.Start > r.start {
 			c.Installs++
 		}
 		r.purging, r.removing = false, false
-	case "CopyState":
+	case observe.CopyState:
 		r.purging, r.removing = false, false
-	case "ResetRecord":
+	case observe.ResetRecord:
 	default:
 		return
 	}

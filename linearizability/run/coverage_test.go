@@ -13,15 +13,15 @@ import (
 func TestCoverageCountsEvents(t *testing.T) {
 	type events = []observe.Event
 	var (
-		old      = observe.Event{Action: "Materialize", Kind: "append", End: 2}
-		begin    = observe.Event{Action: "PurgeBegin", Generation: 1}
-		complete = observe.Event{Action: "PurgeComplete", Generation: 1}
-		boot     = observe.Event{Action: "Boot"}
-		install  = observe.Event{Action: "CommitInstall", Generation: 1}
-		deletion = observe.Event{Action: "Materialize", Kind: "advance", Op: 3, Start: 1, End: 2}
+		old      = observe.Event{Action: observe.Materialize, Kind: "append", End: 2}
+		begin    = observe.Event{Action: observe.PurgeBegin, Generation: 1}
+		complete = observe.Event{Action: observe.PurgeComplete, Generation: 1}
+		boot     = observe.Event{Action: observe.Boot}
+		install  = observe.Event{Action: observe.CommitInstall, Generation: 1}
+		deletion = observe.Event{Action: observe.Materialize, Kind: "advance", Op: 3, Start: 1, End: 2}
 	)
 	commit := func(g op.Generation, end op.Offset) observe.Event {
-		return observe.Event{Action: "Commit", Kind: "purge", Op: 9, Generation: g, End: end}
+		return observe.Event{Action: observe.Commit, Kind: "purge", Op: 9, Generation: g, End: end}
 	}
 	for name, c := range map[string]struct {
 		design string
@@ -35,7 +35,7 @@ func TestCoverageCountsEvents(t *testing.T) {
 		"the next purge":            {"ordered", events{complete, commit(2, 2)}, Coverage{}},
 		"a restart within a purge":  {"ordered", events{old, begin, boot, complete}, Coverage{Purges: 1, Recoveries: 2}},
 		"a restart after it":        {"ordered", events{begin, complete, boot}, Coverage{}},
-		"a lost disk":               {"ordered", events{begin, {Action: "Rejoin"}, boot}, Coverage{}},
+		"a lost disk":               {"ordered", events{begin, {Action: observe.Rejoin}, boot}, Coverage{}},
 		"an install across a purge": {"ordered", events{install}, Coverage{Installs: 2}},
 		"an install after it":       {"ordered", events{complete, install}, Coverage{}},
 		"a deletion":                {"ordered", events{old, deletion, boot}, Coverage{}},

@@ -184,9 +184,9 @@ func firstExcused(r *Result, excuse string) (since invariant.Violation, ok bool)
 	case "floor-ahead": // the floors then differ too, and violations name that cause
 		resets := map[int]observe.Event{}
 		for _, e := range r.Trace {
-			if e.Action == "ResetRecord" {
+			if e.Action == observe.ResetRecord {
 				resets[e.Replica] = e
-			} else if reset := resets[e.Replica]; e.Action == "Journal" && e.Op <= reset.Op {
+			} else if reset := resets[e.Replica]; e.Action == observe.Journal && e.Op <= reset.Op {
 				return invariant.Violation{At: e.Time, Generation: reset.Generation}, true
 			}
 		}
@@ -197,7 +197,7 @@ func firstExcused(r *Result, excuse string) (since invariant.Violation, ok bool)
 		}
 		return r.Waived[0], true
 	case lostOperations:
-		i := slices.IndexFunc(r.Trace, func(e observe.Event) bool { return e.Action == "NewIncarnation" })
+		i := slices.IndexFunc(r.Trace, func(e observe.Event) bool { return e.Action == observe.NewIncarnation })
 		if r.Effects.LostAcked == 0 {
 			return since, false
 		}

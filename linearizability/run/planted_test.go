@@ -134,7 +134,7 @@ func openReplica(c replica.Config) (sim.Member, error) {
 // overstateFloors makes replicas report floors beyond their journals, which cover the ops of later leaders.
 func overstateFloors() opener {
 	return changeEvents(func(sink observe.Sink, e observe.Event) {
-		if e.Action == "ResetFrontier" || e.Action == "ResetRecord" {
+		if e.Action == observe.ResetFrontier || e.Action == observe.ResetRecord {
 			e.Op += 100
 		}
 		sink.Observe(e)
@@ -144,8 +144,8 @@ func overstateFloors() opener {
 // claimFailedSyncs makes replicas report a failed fsync in each purge, although no fault was injected.
 func claimFailedSyncs() opener {
 	return changeEvents(func(sink observe.Sink, e observe.Event) {
-		if sink.Observe(e); e.Action == "UnlinkBookmarks" {
-			e.Action = "SyncFails"
+		if sink.Observe(e); e.Action == observe.UnlinkBookmarks {
+			e.Action = observe.SyncFails
 			sink.Observe(e)
 		}
 	})

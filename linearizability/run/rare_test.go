@@ -21,7 +21,7 @@ func TestPausedLeaderIsReplaced(t *testing.T) {
 	require.Positive(t, r.Effects.LeaderChanges)
 	leader := 0
 	for _, e := range r.Trace {
-		if e.Action == "BecomeLeader" && e.Time < 800 {
+		if e.Action == observe.BecomeLeader && e.Time < 800 {
 			leader = e.Replica
 		}
 		require.False(t, e.Replica == leader && 800 < e.Time && e.Time < 1700, "%+v", e)
@@ -114,7 +114,7 @@ func TestReplicasRecoverFromRareFaults(t *testing.T) {
 			for seed := range uint64(5) {
 				r := requirePass(t, Settings{Seed: seed + 1, Ops: 200, Messages: "replicated", Tune: c.tune, Plan: &faults.Plan{Faults: c.faults}})
 				effects += r.Faults[c.faults[len(c.faults)-1].Kind]
-				rejoins = rejoins || slices.ContainsFunc(r.Trace, func(e observe.Event) bool { return e.Action == "Rejoin" && e.Replica == 2 })
+				rejoins = rejoins || slices.ContainsFunc(r.Trace, func(e observe.Event) bool { return e.Action == observe.Rejoin && e.Replica == 2 })
 			}
 			require.Positive(t, effects)
 			require.True(t, rejoins || !c.rejoins)

@@ -35,13 +35,13 @@ func (t *tracer) Observe(e observe.Event) {
 	if !t.keep {
 		return
 	}
-	if i := &t.in[e.Partition]; e.Action == "NewIncarnation" && e.Count > *i {
+	if i := &t.in[e.Partition]; e.Action == observe.NewIncarnation && e.Count > *i {
 		// The new incarnation reuses the op numbers from here on.
 		of := &t.first[e.Partition]
 		*i, *of = e.Count, (*of)[:min(len(*of), int(e.Op)+1)]
 		t.effects[e.Partition].forgetAbove(e.Op)
 	}
-	if e.Action == "Commit" {
+	if e.Action == observe.Commit {
 		of := &t.first[e.Partition]
 		for int(e.Op) >= len(*of) {
 			*of = append(*of, committed{})

@@ -237,7 +237,7 @@ func (a *Act) fill() {
 	}
 	mem, _ := a.State["mem"].(map[string]any)
 	a.Op, a.Generation = op.Number(number(a.With["n"])), op.Generation(number(a.With["g"]))
-	if a.Generation == 0 && a.Action != "Reclaim" {
+	if a.Generation == 0 && a.Action != observe.Reclaim {
 		a.Generation = op.Generation(number(mem["gen"]))
 	}
 	a.Applied, a.Start, a.End = op.Number(number(mem["applied"])), op.Offset(number(mem["start"])), op.Offset(number(mem["end"]))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
@@ -19,7 +20,7 @@ func appendsAfterPurge(b *Behaviour) bool {
 		if purged && a.Start < a.End {
 			return true
 		}
-		purged = purged || a.Action == "PurgeComplete" && before.Start < before.End
+		purged = purged || a.Action == observe.PurgeComplete && before.Start < before.End
 	}
 	return false
 }

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
 func takeReclaimSegment(d *driver, _ *localAct) error {
-	return d.until(replica.Remove, "Reclaim")
+	return d.until(replica.Remove, observe.Reclaim)
 }
 
 func takeListOffsets(d *driver, a *localAct) error {

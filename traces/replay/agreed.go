@@ -292,7 +292,7 @@ func (m *member) applyCommitted() error {
 			return err
 		}
 		if m.Replica.View().Facts.Applied == v.Facts.Applied {
-			return &notTaken{"Materialize"}
+			return &notTaken{observe.Materialize}
 		}
 	}
 }
@@ -302,7 +302,7 @@ func takeLosePower(g *group, a *groupAct) error {
 	if err := m.losePower(a.N); err != nil {
 		return err
 	}
-	g.report(m, ran, "PowerLoss")
+	g.report(m, ran, observe.PowerLoss)
 	g.agreed.markLate(m.ID)
 	if !ran {
 		return nil

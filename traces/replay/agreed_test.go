@@ -31,7 +31,7 @@ func TestAgreedLog(t *testing.T) {
 				seen := agreedSeen(list)
 				t.Log(seen)
 				for _, r := range agreedRows {
-					if r.Action == "NewIncarnation" && !c.volatile {
+					if r.Action == observe.NewIncarnation && !c.volatile {
 						continue // no replica loses acknowledged writes
 					}
 					require.Positive(t, seen[string(r.Action)], "%s is in the table and was never taken", r.Action)
@@ -76,10 +76,10 @@ func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 			case "LosePower":
 				note("losses of what was written", len(now.Journal[r]) < len(was.Journal[r]))
 				note("losses of what was acknowledged", len(now.Journal[r]) < was.Acked[r])
-			case "NewIncarnation":
+			case observe.NewIncarnation:
 				note("incarnations that lack what was committed", now.Commit < was.Commit)
 				note("incarnations that hold more", now.Commit > was.Commit)
-			case "Rejoin":
+			case observe.Rejoin:
 				rejoined = true
 				note("rejoins in a later incarnation", was.Inc > 1)
 			case "ReplaceDisk":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
@@ -162,7 +163,7 @@ func (s *agreedState) viewReplica(m *member, want, got *agreedReplicaView) *Diff
 
 func (s *agreedState) completeParameters(a *behaviours.Act) {
 	joinSet(a, "by")
-	if a.Action == "NewIncarnation" {
+	if a.Action == observe.NewIncarnation {
 		setWithout(a, s.Down)
 	}
 }

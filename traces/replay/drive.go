@@ -58,7 +58,7 @@ var ErrNotTaken = errors.New("not taken")
 
 // withLeader lists the TLA+ actions of a follower that depend on the leader's log or snapshot. A test
 // can check their outcome only if it records the leader's events as well as the follower's.
-var withLeader = []observe.Action{"CommitElsewhere", "StageManifest", "RefuseTransfer"}
+var withLeader = []observe.Action{"CommitElsewhere", observe.StageManifest, observe.RefuseTransfer}
 
 // NeedsLeader reports whether a follower's TLA+ action a depends on the leader's log or snapshot. A
 // test with such an action must call Drive.ShowLeader, so that the leader's events are recorded too.
@@ -81,16 +81,16 @@ func (v *Drive) Take(action *behaviours.Act) error {
 	if d.checkEnabled(a.Action) != nil {
 		return ErrNotTaken
 	}
-	ends := a.Action == "ProcessCrash" || a.Action == "PowerLoss" || a.Action == "BeginSequence"
+	ends := a.Action == observe.ProcessCrash || a.Action == observe.PowerLoss || a.Action == observe.BeginSequence
 	if o := d.partialBoot; (ends || a.Action == "Recreate") && o != nil { // emit the events of the interrupted boot
 		d.partialBoot = nil
 		o.image(d)
 	}
 	var err error
 	switch a.Action {
-	case "PowerLoss":
+	case observe.PowerLoss:
 		d.powerLoss(parseKept(a.Keep))
-	case "Answer": // the caller checks the reply
+	case observe.Answer: // the caller checks the reply
 		var q *op.Request
 		if q, err = a.Q.request(); err == nil {
 			_, err = d.read(q)
@@ -98,7 +98,7 @@ func (v *Drive) Take(action *behaviours.Act) error {
 	default:
 		err = d.take(&v.table.Rows[i], a)
 	}
-	if err == nil && a.Action == "Materialize" {
+	if err == nil && a.Action == observe.Materialize {
 		d.recordDeletion(a.O)
 	}
 	if ends {
@@ -108,7 +108,7 @@ func (v *Drive) Take(action *behaviours.Act) error {
 	if err = outcome(err); Stopped(err) {
 		d.partialBoot = nil
 		end := endOf(err)
-		if end == "ProcessCrash" {
+		if end == observe.ProcessCrash {
 			d.processCrash()
 		} else {
 			d.powerLoss(parseKept("none"))
@@ -142,9 +142,9 @@ func Stopped(err error) bool {
 // the page cache cannot be trusted after a failed fsync.
 func endOf(err error) observe.Action {
 	if errors.Is(err, corrupt.ErrCorrupt) {
-		return "ProcessCrash"
+		return observe.ProcessCrash
 	}
-	return "PowerLoss"
+	return observe.PowerLoss
 }
 
 // Told is a client's request and its reply.
@@ -260,7 +260,7 @@ func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *
 			return
 		}
 		line := Words(a)
-		if a.Action == "PowerLoss" {
+		if a.Action == observe.PowerLoss {
 			line += " keep=" + (&Drive{d: d}).Left()
 		}
 		words = append(words, line)
@@ -270,7 +270,7 @@ func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *
 	}
 	for _, a := range b.Acts[len(words)+1:] { // the actions after a difference
 		line := Words(&a)
-		if a.Action == "PowerLoss" {
+		if a.Action == observe.PowerLoss {
 			line += " keep=none"
 		}
 		words = append(words, line)

@@ -239,7 +239,7 @@ func (d *driver) deliverRaft(m *raftpb.Message) error {
 func (d *driver) read(req *op.Request) (op.Reply, error) {
 	d.answers = d.answers[:0]
 	d.Replica.Look(replica.Request{Token: 1, Op: req})
-	if err := d.until(replica.ReadOn, "Answer"); err != nil {
+	if err := d.until(replica.ReadOn, observe.Answer); err != nil {
 		return op.Reply{}, err
 	}
 	reply := d.answers[0].Reply

@@ -131,7 +131,7 @@ func (m *member) Observe(e observe.Event) {
 	m.seen = append(m.seen, e)
 	m.trackFetch(e)
 	m.trackCheckpoint(e)
-	if e.Action == "NewIncarnation" {
+	if e.Action == observe.NewIncarnation {
 		m.g.checkAgreement(&e)
 	}
 	if m.g.watch != nil {
@@ -271,7 +271,7 @@ const rounds = 150
 // that op before the leader sees it.
 func (g *group) replicate(to, n, heard int) error {
 	if g.lead == 0 {
-		return &notTaken{"BecomeLeader"}
+		return &notTaken{observe.BecomeLeader}
 	}
 	if g.members[to].Replica == nil {
 		return errDown
@@ -405,7 +405,7 @@ func (g *group) electBy(id int, voters []int) error {
 		}
 	}
 	g.lead = was
-	return &notTaken{"BecomeLeader"}
+	return &notTaken{observe.BecomeLeader}
 }
 
 // stepDown informs the previous leader of the new one.
@@ -447,7 +447,7 @@ func (m *member) applyTo(n int) error {
 			return err
 		}
 		if m.Replica.View().Facts.Applied == was {
-			return &notTaken{"Materialize"}
+			return &notTaken{observe.Materialize}
 		}
 	}
 	return nil

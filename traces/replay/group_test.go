@@ -118,7 +118,7 @@ func TestGroups(t *testing.T) {
 				for _, g := range Groups {
 					for _, r := range g.Rows {
 						transfers := Moves(&behaviours.Act{Event: observe.Event{Action: r.Action}})
-						if title(g.Name, g.InPlace) == designOf(list[0]) && !rejoins && !begins && r.Action != "Rejoin" && r.Action != "NewIncarnation" && (!transfers || hasTransfers(list[0])) {
+						if title(g.Name, g.InPlace) == designOf(list[0]) && !rejoins && !begins && r.Action != observe.Rejoin && r.Action != observe.NewIncarnation && (!transfers || hasTransfers(list[0])) {
 							require.Positive(t, taken[string(r.Action)], "%s is in the table and was never taken", r.Action)
 						}
 					}

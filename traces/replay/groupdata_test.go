@@ -20,9 +20,9 @@ func heldOf(list []*behaviours.Behaviour) map[string]int {
 	if list[0].Design != "advance" {
 		n["purges of messages"], n["purges of bookmarks"] = 0, 0
 	}
-	removes := observe.Action("PurgeComplete")
+	removes := observe.Action(observe.PurgeComplete)
 	if VariantsOf(list[0]).InPlace {
-		removes = "PurgeBegin"
+		removes = observe.PurgeBegin
 	}
 	for _, b := range list {
 		booted := map[string]bool{}
@@ -30,7 +30,7 @@ func heldOf(list []*behaviours.Behaviour) map[string]int {
 			a := &b.Acts[i]
 			r, _ := a.With["r"].(string)
 			switch a.Action {
-			case "Boot":
+			case observe.Boot:
 				booted[r] = true
 			case "PurgeLocally", removes:
 				before := b.Acts[i-1].State["rep"].(map[string]any)[r].(map[string]any)

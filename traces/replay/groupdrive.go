@@ -82,7 +82,7 @@ func (v *GroupDrive) Agree() {
 // OfAgreedLog reports whether action a is specific to AgreedLog.tla, the model of quorum replication.
 // A test script that contains such an action must call GroupDrive.Agree first.
 func OfAgreedLog(a observe.Action) bool {
-	return a != "Rejoin" && a != "NewIncarnation" && slices.ContainsFunc(agreedRows, func(r GroupRow) bool { return r.Action == a }) &&
+	return a != observe.Rejoin && a != observe.NewIncarnation && slices.ContainsFunc(agreedRows, func(r GroupRow) bool { return r.Action == a }) &&
 		!slices.ContainsFunc(resetGroupRows, func(r GroupRow) bool { return r.Action == a })
 }
 
@@ -103,7 +103,7 @@ func (v *GroupDrive) Incarnation() (i op.Incarnation, after int) {
 func (v *GroupDrive) Op(n op.Number) int { return v.g.reached(n) }
 
 // withoutLeader lists the actions that need no leader.
-var withoutLeader = []observe.Action{"RequestPurge", "PurgeLocally", "BecomeLeader", "ProcessCrash", "PowerLoss", "Boot", "Rejoin", "NewIncarnation", "CommitInstall", "DropOffer", "RefuseTransfer"}
+var withoutLeader = []observe.Action{"RequestPurge", "PurgeLocally", observe.BecomeLeader, observe.ProcessCrash, observe.PowerLoss, observe.Boot, observe.Rejoin, observe.NewIncarnation, observe.CommitInstall, "DropOffer", observe.RefuseTransfer}
 
 // Take makes the replica group perform one TLA+ action, such as Commit or PowerLoss. It returns
 // ErrNotTaken if the group cannot. If a replica halts on an error, Take simulates its crash and
@@ -119,12 +119,12 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 		return ErrNotTaken
 	}
 	var err error
-	if a.Action == "Answer" {
+	if a.Action == observe.Answer {
 		err = v.answer(a)
 	} else {
 		err = v.table.Rows[i].take(g, a)
 	}
-	if a.Action == "ProcessCrash" || a.Action == "PowerLoss" {
+	if a.Action == observe.ProcessCrash || a.Action == observe.PowerLoss {
 		for _, id := range append(g.ids(a.S), a.Replica) {
 			if id != 0 {
 				g.watch.Observe(observe.Event{Action: a.Action, Replica: id})
@@ -144,7 +144,7 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 func (v *GroupDrive) handleError(err error) error {
 	if end, ok := errors.AsType[*stopped](err); ok {
 		failure := host.PowerLoss(nil)
-		if endOf(err) == "ProcessCrash" {
+		if endOf(err) == observe.ProcessCrash {
 			failure = host.ProcessCrash()
 		}
 		v.g.watch.Observe(observe.Event{Action: v.g.members[end.id].crash(failure), Replica: end.id})
@@ -175,7 +175,7 @@ func (v *GroupDrive) answer(a *groupAct) error {
 		}
 	}
 	if !slices.ContainsFunc(v.g.answers, func(x replica.Answer) bool { return x.Token == v.tokens }) {
-		return &notTaken{"Answer"}
+		return &notTaken{observe.Answer}
 	}
 	return nil
 }

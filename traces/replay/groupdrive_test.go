@@ -43,7 +43,7 @@ func TestLedByWords(t *testing.T) {
 			began := 0
 			for _, b := range drawn(t, c.model, c.count) {
 				driveByText(t, b, len(b.Acts))
-				if i := slices.IndexFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "NewIncarnation" }); i > 0 {
+				if i := slices.IndexFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == observe.NewIncarnation }); i > 0 {
 					in, _ := driveByText(t, b, i).Incarnation()
 					require.Equal(t, op.Incarnation(2), in, "behaviour %d, after act %d", b.Number, i-1)
 					began++
@@ -70,7 +70,7 @@ func driveByText(t *testing.T, b *behaviours.Behaviour, upTo int) *GroupDrive {
 		words := Words(complete)
 		read, at, err := Action(strings.Fields(words), b.Design, b.Replicas)
 		require.NoError(t, err, "%s: word %d", words, at)
-		if err = v.Take(read); a.Action == "Answer" { // a replica cannot confirm its leadership here
+		if err = v.Take(read); a.Action == observe.Answer { // a replica cannot confirm its leadership here
 			continue
 		}
 		require.NoError(t, err, "behaviour %d, act %d: %s", b.Number, i+1, words)

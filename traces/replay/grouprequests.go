@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -52,5 +53,5 @@ func (g *group) look(id int, q *op.Request) (op.Reply, error) {
 			return op.Reply{}, err
 		}
 	}
-	return op.Reply{}, &notTaken{"Answer"}
+	return op.Reply{}, &notTaken{observe.Answer}
 }

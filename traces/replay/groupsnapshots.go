@@ -43,9 +43,9 @@ type fetch struct {
 // reset-record design, a completed purge sets it to 0 instead.
 func (m *member) trackCheckpoint(e observe.Event) {
 	switch e.Action {
-	case "Checkpoint", "CommitInstall":
+	case observe.Checkpoint, observe.CommitInstall:
 		m.saved = e.Op
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		if m.saved = e.Op; m.g.design == replica.ResetRecord {
 			m.saved = 0
 		}
@@ -87,11 +87,11 @@ func (s *transfers) sent(m *member, x replica.Message) {
 func (m *member) trackFetch(e observe.Event) {
 	p := &m.pull
 	switch e.Action {
-	case "StageManifest":
+	case observe.StageManifest:
 		p.from, p.dataDir = e.Peer, m.dir()+"/"+e.Key
-	case "DropTransfer":
+	case observe.DropTransfer:
 		p.from = 0
-	case "CommitInstall":
+	case observe.CommitInstall:
 		*p, m.dataDir = fetch{}, e.Key
 	}
 }

@@ -17,7 +17,7 @@ import (
 func takeOfferTransfer(g *group, a *groupAct) error {
 	m := g.of(a)
 	if m.saved != m.Replica.View().Facts.Applied {
-		if err := g.until(m, replica.Save, "Checkpoint"); err != nil {
+		if err := g.until(m, replica.Save, observe.Checkpoint); err != nil {
 			return err
 		}
 	}
@@ -129,7 +129,7 @@ func takeGroupDropTransfer(g *group, a *groupAct) error {
 	if err := drop(m); err != nil {
 		return err
 	}
-	return g.until(m, replica.Clear, "ReclaimOld")
+	return g.until(m, replica.Clear, observe.ReclaimOld)
 }
 
 // dropOvertaken makes replica m abandon a snapshot download that it no longer needs, because its own
@@ -137,7 +137,7 @@ func takeGroupDropTransfer(g *group, a *groupAct) error {
 // a request for more data times out. dropOvertaken runs m until one of those happens.
 func (g *group) dropOvertaken(m *member) error {
 	if m.pull.from != 0 && m.pull.asked == nil {
-		return g.until(m, replica.Install, "DropTransfer")
+		return g.until(m, replica.Install, observe.DropTransfer)
 	}
 	const most = 240 // ticks; longer than the request timeout
 	for tick := range most {
@@ -151,7 +151,7 @@ func (g *group) dropOvertaken(m *member) error {
 			return err
 		}
 	}
-	return &notTaken{"DropTransfer"}
+	return &notTaken{observe.DropTransfer}
 }
 
 // failNextSnapshotWrite makes the replica's next snapshot write fail.
@@ -177,7 +177,7 @@ func (g *group) failNextSnapshotWrite(m *member) error {
 	if m.pull.from == 0 {
 		return nil
 	}
-	return g.until(m, replica.Install, "DropTransfer")
+	return g.until(m, replica.Install, observe.DropTransfer)
 }
 
 // takeDropOffer ticks the leader until its snapshot offer expires. A former leader has already
@@ -233,7 +233,7 @@ func (g *group) fromLeader(to int, m *raftpb.Message) error {
 // leader and term.
 func (g *group) heartbeat(m *member) error {
 	if g.lead == 0 {
-		return &notTaken{"BecomeLeader"}
+		return &notTaken{observe.BecomeLeader}
 	}
 	return g.fromLeader(m.ID, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: new(uint64(0))})
 }
@@ -287,7 +287,7 @@ func (g *group) resume(m *member) error {
 	if m.pull.from == g.lead {
 		return nil
 	}
-	return g.expect(m, "StageManifest", func() error { return g.offer(m) })
+	return g.expect(m, observe.StageManifest, func() error { return g.offer(m) })
 }
 
 // expect runs the callback, and returns an error unless replica m emits a trace event for the given

@@ -3,6 +3,7 @@ package replay
 import (
 	"slices"
 
+	"purgelab/impl/observe"
 	"purgelab/traces/behaviours"
 )
 
@@ -31,20 +32,20 @@ func resetTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 			r, _ := a.With["r"].(string)
 			before, now := stateOf[resetGroupState](&b.Acts[i-1]).Rep[r], stateOf[resetGroupState](a).Rep[r]
 			switch a.Action {
-			case "OfferTransfer":
+			case observe.OfferTransfer:
 				n["offers"]++
 				offered = r
 			case "PurgeLocally":
 				if r == offered {
 					n["purges of who offered"]++
 				}
-			case "DropTransfer":
+			case observe.DropTransfer:
 				n["transfers overtaken by a purge"]++
-			case "BecomeLeader":
+			case observe.BecomeLeader:
 				if offered = ""; installed[r] {
 					n["leaders that have installed"]++
 				}
-			case "CommitInstall":
+			case observe.CommitInstall:
 				installed[r] = true
 				n["installs"]++
 				switch {
@@ -75,21 +76,21 @@ func laterTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 			a, was := &b.Acts[i], stateOf[logGroupState](&b.Acts[i-1])
 			taken := func(r string) bool { return was.Given[r].N > 0 }
 			switch a.Action {
-			case "CommitInstall":
+			case observe.CommitInstall:
 				n["installs"]++
-			case "OfferTransfer":
+			case observe.OfferTransfer:
 				if later {
 					n["offers in a later incarnation"]++
 				}
-			case "RefuseTransfer":
+			case observe.RefuseTransfer:
 				if completed(b, a).With["s"] != nil {
 					n["offers of one before"]++
 				}
-			case "NewIncarnation":
+			case observe.NewIncarnation:
 				if later = true; taken("r1") || taken("r2") || taken("r3") {
 					n["incarnations that begin while a state is taken"]++
 				}
-			case "ProcessCrash", "PowerLoss":
+			case observe.ProcessCrash, observe.PowerLoss:
 				if taken(a.With["r"].(string)) {
 					n["transfers that a crash interrupts"]++
 				}
@@ -119,23 +120,23 @@ func transfersSeen(list []*behaviours.Behaviour) map[string]int {
 			was, is := stateOf[logGroupState](&b.Acts[i-1]), stateOf[logGroupState](a)
 			before, now, leads := was.Rep[r], is.Rep[r], was.Leader.has(r)
 			switch a.Action {
-			case "OfferTransfer":
+			case observe.OfferTransfer:
 				n["offers"]++
-			case "Compact":
+			case observe.Compact:
 				n["logs that begin later"]++
-			case "RefuseTransfer":
+			case observe.RefuseTransfer:
 				n["offers of what is there"]++
 			case "StageChunk":
 				count("states taken from two", a.With["j"] == 2.0 && from[r] != a.With["s"])
 				from[r] = a.With["s"]
-			case "ProcessCrash", "PowerLoss":
+			case observe.ProcessCrash, observe.PowerLoss:
 				count("transfers that a crash interrupts", was.Given[r].N > 0)
-			case "DropTransfer":
+			case observe.DropTransfer:
 				n["transfers given up"]++
 			case "DropOffer":
 				count("offers let go", leads)
 				count("offers that end with the lead", !leads)
-			case "CommitInstall":
+			case observe.CommitInstall:
 				n["installs"]++
 				count("installs of messages", len(now.Segs) > 0)
 				count("installs that are a purge", now.Gen > before.Gen || b.Design == "advance" && now.Start > before.Start)

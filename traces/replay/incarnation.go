@@ -71,7 +71,7 @@ func (g *group) raftIndex(n int) uint64 { return uint64(max(g.implOp(n), g.basis
 // the TLA+ specification. The default is "persisted": messages and bookmarks are fsynced before they
 // are acknowledged.
 func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
-	if slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "BeginSequence" }) {
+	if slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == observe.BeginSequence }) {
 		return replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
 	}
 	var persisted struct{ Messages, Bookmarks bool }
@@ -95,7 +95,7 @@ func VariantsOf(b *behaviours.Behaviour) replica.Variants {
 	if declares(b, "inPlace") {
 		return replica.Variants{InPlace: true}
 	}
-	return replica.Variants{RetrySync: slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "SyncFails" && a.With["step"] != nil })}
+	return replica.Variants{RetrySync: slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == observe.SyncFails && a.With["step"] != nil })}
 }
 
 // A change is a Raft membership change for a rejoining replica. Rejoining takes several changes, such
@@ -196,7 +196,7 @@ func (m *member) losePower(n int) error {
 			return jr.Close()
 		}
 	}
-	return &notTaken{"PowerLoss"}
+	return &notTaken{observe.PowerLoss}
 }
 
 // takeRejoin performs the TLA+ action Rejoin: it gives a replica an empty disk, so that the replica must
@@ -355,7 +355,7 @@ func (m *member) replayBase() error {
 			return err
 		}
 	}
-	return &notTaken{"NewIncarnation"}
+	return &notTaken{observe.NewIncarnation}
 }
 
 // dir is the data directory of the current incarnation.

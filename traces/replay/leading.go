@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 )
 
@@ -25,7 +26,7 @@ func (d *driver) lead() error {
 			return err
 		}
 	}
-	return &notTaken{"Hold"}
+	return &notTaken{observe.Hold}
 }
 
 // acknowledgeAll plays the replica's peer: it grants every vote request, and acknowledges every
@@ -70,7 +71,7 @@ func takeHold(d *driver, a *localAct) error {
 	// A mutation without a sequence number would be refused.
 	d.asked++
 	r.Session, r.Sequence = 1, d.asked
-	return d.expect("Hold", func() error {
+	return d.expect(observe.Hold, func() error {
 		return d.step(replica.Input{Request: &replica.Request{Token: 1, Op: &r}})
 	})
 }

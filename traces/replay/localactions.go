@@ -57,7 +57,7 @@ func takeMaterialize(d *driver, a *localAct) error {
 	if err := d.commitOp(a, a.O); err != nil {
 		return err
 	}
-	return d.once(replica.ApplyOne, "Materialize")
+	return d.once(replica.ApplyOne, observe.Materialize)
 }
 
 // once runs a single step of the replica's background task j, such as applying an op. It returns an
@@ -81,7 +81,7 @@ func takePurgeBegin(d *driver, a *localAct) error {
 	if err := d.startPurge(a); err != nil {
 		return err
 	}
-	return d.until(replica.PurgeOn, "PurgeBegin")
+	return d.until(replica.PurgeOn, observe.PurgeBegin)
 }
 
 // startPurge commits a purge to generation a.G as op a.N of the log, and lets the replica begin to
@@ -104,35 +104,35 @@ func takePurgeSwitch(d *driver, a *localAct) error {
 	if err := d.startPurge(a); err != nil {
 		return err
 	}
-	return d.until(replica.PurgeOn, "PurgeSwitch")
+	return d.until(replica.PurgeOn, observe.PurgeSwitch)
 }
 
 func takePurgeComplete(d *driver, a *localAct) error {
 	if err := d.startPurge(a); err != nil {
 		return err
 	}
-	return d.until(replica.PurgeOn, "PurgeComplete")
+	return d.until(replica.PurgeOn, observe.PurgeComplete)
 }
 
 func takePurgeDuplicate(d *driver, a *localAct) error {
 	if err := d.commitPurge(a); err != nil {
 		return err
 	}
-	return d.once(replica.ApplyOne, "PurgeDuplicate")
+	return d.once(replica.ApplyOne, observe.PurgeDuplicate)
 }
 
 func takeCheckpoint(d *driver, _ *localAct) error {
-	return d.until(replica.Save, "Checkpoint")
+	return d.until(replica.Save, observe.Checkpoint)
 }
 
 func takeReclaimDirectory(d *driver, a *localAct) error {
 	for {
 		seen := len(d.events)
-		if err := d.until(replica.Remove, "Reclaim"); err != nil {
+		if err := d.until(replica.Remove, observe.Reclaim); err != nil {
 			return err
 		}
 		for _, e := range d.events[seen:] {
-			if e.Action == "Reclaim" && e.Generation == a.G {
+			if e.Action == observe.Reclaim && e.Generation == a.G {
 				return nil
 			}
 		}

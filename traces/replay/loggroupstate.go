@@ -3,6 +3,7 @@ package replay
 import (
 	"cmp"
 
+	"purgelab/impl/observe"
 	"purgelab/traces/behaviours"
 )
 
@@ -173,28 +174,28 @@ func (s *logGroupState) completeParameters(a *behaviours.Act) {
 			set(a, "step", c.Step)
 			set(a, "commit", s.Commit)
 		}
-	case "NewIncarnation":
+	case observe.NewIncarnation:
 		unset(a, "n", "rest", "o") // the metadata plane decides n and rest; o is an unconstrained hint
 		if s.Most != nil {
 			set(a, "most", s.Most)
 		}
-	case "PowerLoss":
+	case observe.PowerLoss:
 		if s.Held != nil {
 			set(a, "kept", s.Held[name])
 		}
-	case "Commit":
+	case observe.Commit:
 		unset(a, "o")
 		setWithout(a, s.Lacking)
-	case "Materialize":
+	case observe.Materialize:
 		unset(a, "o")
-	case "StageManifest", "RefuseTransfer":
+	case observe.StageManifest, observe.RefuseTransfer:
 		if sender, _ := a.With["s"].(string); !s.Older.has(sender) {
 			unset(a, "s") // the sender is the leader
 		}
 	case "StageChunk":
 		unset(a, "s", "j")
 		set(a, "batches", s.Given[name].view().Batches)
-	case "BecomeLeader":
+	case observe.BecomeLeader:
 		unset(a, "kept")
 		set(a, "n", len(s.Log))
 		set(a, "commit", s.Commit)

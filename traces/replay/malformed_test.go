@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/traces/behaviours"
 )
@@ -77,7 +78,7 @@ func TestDown(t *testing.T) {
 
 	for _, table := range Table {
 		for _, row := range table.Rows {
-			if row.Action == "Boot" || slices.Contains(whileDown, row.Action) {
+			if row.Action == observe.Boot || slices.Contains(whileDown, row.Action) {
 				continue
 			}
 			design, err := replica.ParseDesign(table.Name)
@@ -120,9 +121,9 @@ func TestDown(t *testing.T) {
 func TestPowerOfAll(t *testing.T) {
 	d, err := newDriver(replica.ResetRecord, 0)
 	require.NoError(t, err)
-	require.NoError(t, d.checkEnabled("PowerLoss"))
+	require.NoError(t, d.checkEnabled(observe.PowerLoss))
 	d.policy = replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
-	require.ErrorIs(t, d.checkEnabled("PowerLoss"), errAll)
+	require.ErrorIs(t, d.checkEnabled(observe.PowerLoss), errAll)
 }
 
 // Replay reports a panic in the replica as a deviation from the specification, not as a malformed

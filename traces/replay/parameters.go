@@ -17,19 +17,19 @@ import (
 // that a test script must give it. The name "o" stands for a log op, such as "append 1", and "q" for
 // a client read. A script writes all other arguments as NAME=VALUE.
 var parameters = map[observe.Action]string{
-	"Boot": "", "Serve": "", "ProcessCrash": "", "PowerLoss": "keep", "Answer": "q", "ListOffsets": "start end", "Checkpoint": "", "Reclaim": "", "Compact": "n",
-	"Materialize": "n o", "PurgeBegin": "n g", "PurgeSwitch": "n g", "PurgeComplete": "g", "PurgeDuplicate": "n g", "Unlink": "k", "SyncDir": "k",
-	"Journal": "n o", "Cut": "n", "BeginSequence": "", "Recreate": "", "Filtered": "n", "ResetFrontier": "g", "UnlinkSegments": "", "SyncSegments": "", "ResetRecord": "", "UnlinkBookmarks": "",
-	"SyncBookmarks": "", "StepFails": "step", "SyncFails": "step", "RetryPurge": "", "Hold": "o", "Release": "",
-	"CommitElsewhere": "o", "StageManifest": "n", "RefuseTransfer": "n", "StageChunk": "", "SyncPiece": "", "StageState": "", "CommitInstall": "", "DropTransfer": "",
+	observe.Boot: "", observe.Serve: "", observe.ProcessCrash: "", observe.PowerLoss: "keep", observe.Answer: "q", "ListOffsets": "start end", observe.Checkpoint: "", observe.Reclaim: "", observe.Compact: "n",
+	observe.Materialize: "n o", observe.PurgeBegin: "n g", observe.PurgeSwitch: "n g", observe.PurgeComplete: "g", observe.PurgeDuplicate: "n g", "Unlink": "k", "SyncDir": "k",
+	observe.Journal: "n o", "Cut": "n", observe.BeginSequence: "", "Recreate": "", observe.Filtered: "n", observe.ResetFrontier: "g", observe.UnlinkSegments: "", observe.SyncSegments: "", observe.ResetRecord: "", observe.UnlinkBookmarks: "",
+	observe.SyncBookmarks: "", observe.StepFails: "step", observe.SyncFails: "step", observe.RetryPurge: "", observe.Hold: "o", observe.Release: "",
+	"CommitElsewhere": "o", observe.StageManifest: "n", observe.RefuseTransfer: "n", "StageChunk": "", "SyncPiece": "", observe.StageState: "", observe.CommitInstall: "", observe.DropTransfer: "",
 }
 
 // groupParameters lists the required parameters of each action of a replica group.
 var groupParameters = map[observe.Action]string{
-	"RequestPurge": "g", "Reconcile": "r g", "Propose": "n o", "Commit": "n", "BecomeLeader": "r n commit", "Materialize": "r n",
-	"PurgeBegin": "r n", "PurgeComplete": "r n", "PurgeDuplicate": "r n", "Answer": "r q", "ProcessCrash": "r", "PowerLoss": "r", "Boot": "r", "Rejoin": "r", "NewIncarnation": "",
-	"OfferTransfer": "r n", "Compact": "n", "StageManifest": "r", "RefuseTransfer": "r", "StageChunk": "r batches", "CommitInstall": "r",
-	"DropTransfer": "r", "DropOffer": "r",
+	"RequestPurge": "g", "Reconcile": "r g", "Propose": "n o", observe.Commit: "n", observe.BecomeLeader: "r n commit", observe.Materialize: "r n",
+	observe.PurgeBegin: "r n", observe.PurgeComplete: "r n", observe.PurgeDuplicate: "r n", observe.Answer: "r q", observe.ProcessCrash: "r", observe.PowerLoss: "r", observe.Boot: "r", observe.Rejoin: "r", observe.NewIncarnation: "",
+	observe.OfferTransfer: "r n", observe.Compact: "n", observe.StageManifest: "r", observe.RefuseTransfer: "r", "StageChunk": "r batches", observe.CommitInstall: "r",
+	observe.DropTransfer: "r", "DropOffer": "r",
 	// AgreedLog.
 	"ProposeAt": "r n v", "Receive": "r n", "SyncJournal": "r", "CommitBy": "n by", "LosePower": "r n", "ReplaceDisk": "r", "Stop": "r", "Return": "r", "Elect": "r by",
 }
@@ -37,9 +37,9 @@ var groupParameters = map[observe.Action]string{
 // resetGroupParameters maps each TLA+ action of a replica group in the reset-record design to the
 // space-separated names of the arguments that a test script must give it.
 var resetGroupParameters = map[observe.Action]string{
-	"Propose": "n o", "StoreProgress": "n o", "Receive": "r n commit", "Commit": "n", "RequestPurge": "g", "Apply": "r n", "PurgeLocally": "r g",
-	"Answer": "r q", "BecomeLeader": "r", "ProcessCrash": "s", "PowerLoss": "s", "Boot": "r",
-	"OfferTransfer": "r n", "StageManifest": "r", "CommitInstall": "r", "DropTransfer": "r",
+	"Propose": "n o", "StoreProgress": "n o", "Receive": "r n commit", observe.Commit: "n", "RequestPurge": "g", "Apply": "r n", "PurgeLocally": "r g",
+	observe.Answer: "r q", observe.BecomeLeader: "r", observe.ProcessCrash: "s", observe.PowerLoss: "s", observe.Boot: "r",
+	observe.OfferTransfer: "r n", observe.StageManifest: "r", observe.CommitInstall: "r", observe.DropTransfer: "r",
 }
 
 // Parameters returns the TLA+ actions that a test script may contain, for a replica group or for a

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -51,7 +52,7 @@ func (g *group) decideIncarnation(operator bool) error {
 			}
 		}
 	}
-	return fmt.Errorf("%w: the metadata plane did not end incarnation %d", &notTaken{"NewIncarnation"}, g.incarnation)
+	return fmt.Errorf("%w: the metadata plane did not end incarnation %d", &notTaken{observe.NewIncarnation}, g.incarnation)
 }
 
 // needsOperator reports whether the metadata plane is unable to start a new incarnation unless an

@@ -38,14 +38,14 @@ func (d *driver) checkOp(n, more int) error {
 // whileDown lists the actions that are possible while the replica is down. inBoot lists those that
 // are possible in the middle of a boot that is finishing an interrupted purge.
 var (
-	whileDown = []observe.Action{"PowerLoss", "CommitElsewhere", "BeginSequence", "Recreate"}
-	inBoot    = []observe.Action{"UnlinkBookmarks", "SyncBookmarks", "Unlink", "SyncDir", "PurgeSwitch", "PurgeComplete", "ProcessCrash"}
+	whileDown = []observe.Action{observe.PowerLoss, "CommitElsewhere", observe.BeginSequence, "Recreate"}
+	inBoot    = []observe.Action{observe.UnlinkBookmarks, observe.SyncBookmarks, "Unlink", "SyncDir", observe.PurgeSwitch, observe.PurgeComplete, observe.ProcessCrash}
 )
 
 // checkEnabled returns an error if the action is impossible in the replica's state.
 func (d *driver) checkEnabled(action observe.Action) error {
-	switch boots := action == "Boot"; {
-	case action == "PowerLoss" && d.volatile():
+	switch boots := action == observe.Boot; {
+	case action == observe.PowerLoss && d.volatile():
 		return errAll
 	case slices.Contains(withLeader, action) && d.location != firstLocation:
 		return errRecreated
@@ -64,14 +64,14 @@ func (d *driver) checkEnabled(action observe.Action) error {
 // These lists give the TLA+ actions of a replica group that do not need a running replica. The
 // actions in ofDown require the replica to be stopped. Those in ofAny work in either state.
 var (
-	ofDown = []observe.Action{"Boot", "Rejoin", "Return"}
+	ofDown = []observe.Action{observe.Boot, observe.Rejoin, "Return"}
 	ofAny  = []observe.Action{"LosePower", "ReplaceDisk"}
 )
 
 // wantsDown reports whether TLA+ action a, such as Boot, requires its replica to be stopped. For Rejoin
 // this depends on the model: the replica is running in AgreedLog.tla, and stopped in all others.
 func (g *group) wantsDown(a observe.Action) bool {
-	return slices.Contains(ofDown, a) && !(g.agreed != nil && a == "Rejoin")
+	return slices.Contains(ofDown, a) && !(g.agreed != nil && a == observe.Rejoin)
 }
 
 // checkEnabled returns an error if the action is impossible in its replica's state.

@@ -100,14 +100,14 @@ func takeFiltered(d *driver, a *localAct) error {
 	if err := d.commit(a.N); err != nil {
 		return err
 	}
-	return d.once(replica.ApplyOne, "Filtered")
+	return d.once(replica.ApplyOne, observe.Filtered)
 }
 
 func takeMaterializeReset(d *driver, a *localAct) error {
 	if err := d.commit(a.N); err != nil {
 		return err
 	}
-	return d.once(replica.ApplyOne, "Materialize")
+	return d.once(replica.ApplyOne, observe.Materialize)
 }
 
 func takeResetFrontier(d *driver, a *localAct) error {
@@ -116,7 +116,7 @@ func takeResetFrontier(d *driver, a *localAct) error {
 	if err := d.step(replica.Input{Intents: []replica.Intent{{Generation: g}}}); err != nil {
 		return err
 	}
-	return d.until(replica.PurgeOn, "ResetFrontier")
+	return d.until(replica.PurgeOn, observe.ResetFrontier)
 }
 
 func takePurgeStep(d *driver, a *localAct) error { return d.until(replica.PurgeOn, a.Action) }

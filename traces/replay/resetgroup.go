@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"purgelab/impl/host"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -71,14 +72,14 @@ func takePurgeLocally(g *group, a *groupAct) error {
 		return err
 	}
 	for range g.stepLimit() {
-		if m.emitted("PurgeComplete", 0) {
+		if m.emitted(observe.PurgeComplete, 0) {
 			return nil
 		}
 		if err := g.step(m, replica.Input{Work: true, Job: replica.PurgeOn}); err != nil {
 			return err
 		}
 	}
-	return &notTaken{"PurgeComplete"}
+	return &notTaken{observe.PurgeComplete}
 }
 
 // takeResetAnswer replays the action Answer in a reset-record group. It polls the leader, and checks

@@ -1,6 +1,9 @@
 package replay
 
-import "purgelab/impl/replica"
+import (
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+)
 
 // This file performs the snapshot transfers of a reset-record group. Its specification
 // stages a whole snapshot in one action.
@@ -35,5 +38,5 @@ func takeResetDropTransfer(g *group, a *groupAct) error {
 	if err := g.until(m, replica.Install, a.Action); err != nil {
 		return err
 	}
-	return g.until(m, replica.Clear, "ReclaimOld")
+	return g.until(m, replica.Clear, observe.ReclaimOld)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"purgelab/impl/observe"
 	"purgelab/internal/excerpt"
 	"purgelab/traces/behaviours"
 )
@@ -146,7 +147,7 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 	case "Receive":
 		set(a, "n", r.Held)
 		set(a, "commit", min(s.Commit, r.Held))
-	case "Commit":
+	case observe.Commit:
 		set(a, "n", s.Commit)
 		if s.Commit < s.First {
 			set(a, "first", s.First)
@@ -154,15 +155,15 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 		setWithout(a, s.Stale)
 	case "Apply":
 		set(a, "n", r.Applied)
-	case "Answer":
+	case observe.Answer:
 		set(a, "q", consumerPoll)
 		set(a, "r", s.Leader)
 		fmt.Sscanf(s.Leader, "r%d", &a.Replica)
-	case "ProcessCrash", "PowerLoss":
+	case observe.ProcessCrash, observe.PowerLoss:
 		joinSet(a, "s")
-	case "Boot":
+	case observe.Boot:
 		set(a, "applied", r.Applied)
-	case "StageManifest":
+	case observe.StageManifest:
 		unset(a, "s") // the sender is the leader
 	}
 }

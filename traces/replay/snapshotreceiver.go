@@ -59,7 +59,7 @@ func (c *incoming) interrupted() {
 // has buffered e. A real replica installs a snapshot and restarts in one call, but the specification
 // restarts it in a later Boot action. The install event and all later ones are buffered until then.
 func (c *incoming) withhold(e observe.Event) bool {
-	if c.holding = c.holding || e.Action == "CommitInstall"; c.holding {
+	if c.holding = c.holding || e.Action == observe.CommitInstall; c.holding {
 		c.withheld = append(c.withheld, e)
 	}
 	return c.holding
@@ -137,7 +137,7 @@ func (d *driver) resume() error {
 	if d.incoming.sender != nil || d.incoming.state.Op == 0 {
 		return nil
 	}
-	return d.offer(d.incoming.state, "StageManifest")
+	return d.offer(d.incoming.state, observe.StageManifest)
 }
 
 func takeCommitElsewhere(d *driver, a *localAct) error {
@@ -156,7 +156,7 @@ func takeCommitElsewhere(d *driver, a *localAct) error {
 }
 
 func takeStageManifest(d *driver, a *localAct) error {
-	if err := d.offer(offeredBy(a), "StageManifest"); err != nil {
+	if err := d.offer(offeredBy(a), observe.StageManifest); err != nil {
 		return err
 	}
 	d.incoming.state = offeredBy(a)
@@ -195,7 +195,7 @@ func takeCompact(d *driver, a *localAct) error {
 }
 
 func takeRefuseTransfer(d *driver, a *localAct) error {
-	err := d.offer(offeredBy(a), "RefuseTransfer")
+	err := d.offer(offeredBy(a), observe.RefuseTransfer)
 	d.incoming.sender = nil
 	return err
 }
@@ -294,7 +294,7 @@ func takeDropTransfer(d *driver, a *localAct) error {
 		return err
 	}
 	d.incoming.state, d.incoming.sender = snapshotPoint{}, nil
-	return d.until(replica.Clear, "ReclaimOld")
+	return d.until(replica.Clear, observe.ReclaimOld)
 }
 
 // failTransfer makes the next disk call of the replica's snapshot download fail.
@@ -311,7 +311,7 @@ func (d *driver) failTransfer() error {
 	}
 	defer d.Faults.Clear()
 	if d.incoming.asked != nil && d.incoming.asked.Offer != 0 {
-		return d.expect("DropTransfer", d.deliverChunk)
+		return d.expect(observe.DropTransfer, d.deliverChunk)
 	}
-	return d.until(replica.Install, "DropTransfer")
+	return d.until(replica.Install, observe.DropTransfer)
 }

@@ -72,7 +72,7 @@ func (d *driver) reportOffer(m *transfer.Manifest) {
 	}
 	p, f := &m.Point, d.incoming.leader.Replica.View().Facts
 	d.sink.Observe(observe.Event{
-		Replica: leader, Action: "OfferTransfer", Op: p.Applied, Term: m.Term, Generation: p.Generation, Boundary: p.Boundary, Last: p.Applied,
+		Replica: leader, Action: observe.OfferTransfer, Op: p.Applied, Term: m.Term, Generation: p.Generation, Boundary: p.Boundary, Last: p.Applied,
 		Applied: f.Applied, Start: f.Start, End: f.End,
 	})
 }
@@ -106,7 +106,7 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 		if saved, err := from.saved(); err != nil {
 			return fail(err)
 		} else if saved < i { // otherwise a purge has already written the checkpoint
-			if err := from.until(replica.Save, "Checkpoint"); err != nil {
+			if err := from.until(replica.Save, observe.Checkpoint); err != nil {
 				return fail(err)
 			}
 		}
@@ -142,7 +142,7 @@ func (d *driver) purgeAt(log []proposal, x snapshotPoint) error {
 	if err := d.step(replica.Input{Intents: []replica.Intent{{Generation: x.Generation}}}); err != nil {
 		return err
 	}
-	return d.until(replica.PurgeOn, "PurgeComplete")
+	return d.until(replica.PurgeOn, observe.PurgeComplete)
 }
 
 // saved returns the last op that the replica's checkpoint records as applied.

@@ -215,11 +215,11 @@ func (d *driver) trackPurge() {
 	}
 	for _, e := range d.events {
 		switch e.Action {
-		case "PurgeBegin":
+		case observe.PurgeBegin:
 			d.purged.steps = 1
-		case "PurgeSwitch":
+		case observe.PurgeSwitch:
 			d.purged.steps = 2
-		case "PurgeComplete":
+		case observe.PurgeComplete:
 			d.purged.steps = 0
 		}
 	}

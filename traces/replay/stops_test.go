@@ -31,28 +31,28 @@ func TestStopsInBoot(t *testing.T) {
 	of := func(a observe.Action) *behaviours.Act {
 		return &behaviours.Act{Event: observe.Event{Action: a, Replica: 2}, With: map[string]any{"r": "r2"}}
 	}
-	require.NoError(t, v.Take(of("ProcessCrash")))
+	require.NoError(t, v.Take(of(observe.ProcessCrash)))
 	host.Trigger{Nth: 1}.Arm(g.members[2].Disk)
 	events = nil
-	err := v.Take(of("Boot"))
+	err := v.Take(of(observe.Boot))
 	require.True(t, Stopped(err), "%v", err)
 	require.ErrorContains(t, err, "replica 2: ")
-	require.Equal(t, []observe.Event{{Action: "PowerLoss", Replica: 2}}, events)
+	require.Equal(t, []observe.Event{{Action: observe.PowerLoss, Replica: 2}}, events)
 	require.Nil(t, v.Member(2))
 
 	alone, err := NewDrive(replica.Ordered, replica.Variants{}, replica.Policy{}, 0, eventLog{events: &events})
 	require.NoError(t, err)
 	host.Trigger{Nth: 1}.Arm(alone.d.Disk)
 	events = nil
-	err = alone.Take(&behaviours.Act{Event: observe.Event{Action: "Boot"}})
+	err = alone.Take(&behaviours.Act{Event: observe.Event{Action: observe.Boot}})
 	require.True(t, Stopped(err), "%v", err)
-	require.Equal(t, []observe.Event{{Action: "PowerLoss"}}, events)
+	require.Equal(t, []observe.Event{{Action: observe.PowerLoss}}, events)
 }
 
 // An action that could not be performed yields ErrNotTaken, which does not count as a replica that
 // stopped by itself. Other errors are returned unchanged.
 func TestOutcome(t *testing.T) {
-	for _, err := range []error{&notTaken{"Boot"}, errDown, &Difference{}, errRefused} {
+	for _, err := range []error{&notTaken{observe.Boot}, errDown, &Difference{}, errRefused} {
 		require.ErrorIs(t, outcome(err), ErrNotTaken)
 		require.False(t, Stopped(outcome(err)))
 	}

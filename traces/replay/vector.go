@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/host"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -121,7 +122,7 @@ func (r vectorRun) restart() error {
 			return err
 		}
 	}
-	return &notTaken{"Serve"}
+	return &notTaken{observe.Serve}
 }
 
 func (r vectorRun) catchUp() error { return r.applyUpTo(len(r.log)) }
@@ -138,14 +139,14 @@ func (r vectorRun) checkpoint() error {
 	if saved, err := r.saved(); err != nil || saved >= r.applied() {
 		return err
 	}
-	if err := r.until(replica.Save, "Checkpoint"); err != nil {
+	if err := r.until(replica.Save, observe.Checkpoint); err != nil {
 		return err
 	}
 	return r.finishWork()
 }
 
 func (r vectorRun) install() error {
-	if err := r.offer(snapshotPoint{Op: len(r.log)}, "StageManifest"); err != nil {
+	if err := r.offer(snapshotPoint{Op: len(r.log)}, observe.StageManifest); err != nil {
 		return err
 	}
 	return r.download()
@@ -158,7 +159,7 @@ func (r vectorRun) download() error {
 			return err
 		}
 	}
-	if err := r.until(replica.Install, "CommitInstall"); err != nil {
+	if err := r.until(replica.Install, observe.CommitInstall); err != nil {
 		return err
 	}
 	return r.finishWork()

@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/host"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
@@ -244,7 +245,7 @@ func (r vectorRun) applyWithoutCleanup(n int) error {
 func (r vectorRun) installFrom(sender vectorRun) error {
 	saved, err := sender.saved()
 	if err == nil && saved < sender.applied() {
-		err = sender.until(replica.Save, "Checkpoint")
+		err = sender.until(replica.Save, observe.Checkpoint)
 	}
 	if err != nil {
 		return err
@@ -263,7 +264,7 @@ func (r vectorRun) installFrom(sender vectorRun) error {
 	if err != nil {
 		return err
 	}
-	if err := r.announce(s, m, "StageManifest"); err != nil {
+	if err := r.announce(s, m, observe.StageManifest); err != nil {
 		return err
 	}
 	return r.download()

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/meta"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/model/op"
@@ -140,7 +141,7 @@ func (a *Audit) Delivered(id int, part op.Partition, q *replica.Request, m Subje
 // Replied implements sim.Auditor. It checks a replica's reply against the request that it answers.
 func (a *Audit) Replied(at int64, id int, part op.Partition, answer *replica.Answer) {
 	c, p, r, code := a.c, a.c.parts[part], a.requests[answer.Token], answer.Reply.Code
-	c.now, c.during = at, occasion{action: "Answer", request: r}
+	c.now, c.during = at, occasion{action: observe.Answer, request: r}
 	defer c.leave()
 	if r == nil {
 		c.report(p, id, "SessionOnce", "unrequested-reply", "answered %v to a request that nobody sent", code)

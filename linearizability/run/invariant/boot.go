@@ -29,7 +29,7 @@ func (c *Checker) Voted(id int, part op.Partition, term uint64) {
 func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	p := c.parts[part]
 	r := &p.replicas[id]
-	c.now, c.during, c.steps[part][id] = at, occasion{action: "Boot"}, ""
+	c.now, c.during, c.steps[part][id] = at, occasion{action: observe.Boot}, ""
 	defer c.leave()
 	c.promised[part][id].subject, c.promised[part][id].recovering = m, true
 	v := m.View()

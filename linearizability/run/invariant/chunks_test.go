@@ -47,8 +47,8 @@ func TestPurgedNeverTravels(t *testing.T) {
 		return e
 	}
 	deletion := []observe.Event{
-		more(observe.Event{Action: "Materialize", Op: 7, Kind: "append", Offset: 1, Count: 5, End: 6}),
-		more(observe.Event{Action: "Materialize", Op: 8, Kind: "advance", Offset: 3, Start: 3, End: 6}),
+		more(observe.Event{Action: observe.Materialize, Op: 7, Kind: "append", Offset: 1, Count: 5, End: 6}),
+		more(observe.Event{Action: observe.Materialize, Op: 8, Kind: "advance", Offset: 3, Start: 3, End: 6}),
 	}
 	require.Empty(t, served(chunkOf(t, 7, 3, 1), deletion...))
 	got = served(chunkOf(t, 7, 2, 1), deletion...)

@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
@@ -102,7 +103,7 @@ func (c *Checker) Invoked(client int, r *op.Request) {
 // and sessions. The last argument is the commit index at the time the request was sent. A read is
 // stale if the replica's applied index is below it.
 func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
-	c.now, c.during = at, occasion{action: "Answer", request: r}
+	c.now, c.during = at, occasion{action: observe.Answer, request: r}
 	defer c.leave()
 	c.checkProgress(c.parts[r.Partition], id, r, reply, applied, asked)
 	c.noteSession(c.parts[r.Partition], id, r, reply, applied, asked)

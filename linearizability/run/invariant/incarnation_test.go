@@ -29,23 +29,23 @@ func TestWhatAnIncarnationMayLack(t *testing.T) {
 		c := New(3, 1, 1)
 		c.Policy(tc.policy)
 		for _, e := range []observe.Event{{Op: 2, Term: 3, Kind: "append", Asks: op.Append, Count: 1}, {Op: 3, Term: 3, Kind: "store", Asks: op.StoreBookmark, Key: "consumer-1"}} {
-			e.Action, e.Replica = "Commit", 1
+			e.Action, e.Replica = observe.Commit, 1
 			c.Observe(e)
 		}
 		c.Returned(1, 0, &op.Request{Kind: op.Append, Payloads: []op.Payload{"x"}}, &op.Reply{Position: op.Position{Incarnation: 1}})
 		last := op.Number(1)
 		for _, e := range tc.again {
-			e.Action, e.Replica, e.Incarnation = "Commit", 2, 2
+			e.Action, e.Replica, e.Incarnation = observe.Commit, 2, 2
 			c.Observe(e)
 			last = e.Op
 		}
-		c.Observe(observe.Event{Action: "NewIncarnation", Replica: 2, Incarnation: 2, Op: last, Count: 2, Key: "i1:g0:0"})
+		c.Observe(observe.Event{Action: observe.NewIncarnation, Replica: 2, Incarnation: 2, Op: last, Count: 2, Key: "i1:g0:0"})
 		require.Equal(t, tc.violated, len(c.Violations()) > 0, "%s: %v", tc.name, c.Violations())
 		if tc.violated {
 			require.Equal(t, "AckDurable", c.Violations()[0].Property)
 			continue
 		}
-		c.Observe(observe.Event{Action: "Commit", Replica: 3, Op: 2, Term: 9, Kind: "purge", Generation: 1}) // of the one that is over
+		c.Observe(observe.Event{Action: observe.Commit, Replica: 3, Op: 2, Term: 9, Kind: "purge", Generation: 1}) // of the one that is over
 		c.Returned(2, 0, &op.Request{Kind: op.Append, Payloads: []op.Payload{"y"}, Incarnation: 2}, &op.Reply{Position: op.Position{Incarnation: 2}})
 		c.Returned(3, 0, &op.Request{Kind: op.Append, Payloads: []op.Payload{"z"}, Incarnation: 1}, &op.Reply{Position: op.Position{Incarnation: 1}})
 		require.Empty(t, c.Violations(), tc.name)
@@ -77,7 +77,7 @@ func TestWhatEachRequestMayLack(t *testing.T) {
 			c := New(3, 1, 1)
 			c.Policy(p)
 			commit := func(e observe.Event) {
-				e.Action, e.Term, e.Kind = "Commit", 3, "other"
+				e.Action, e.Term, e.Kind = observe.Commit, 3, "other"
 				if e.Op == 2 {
 					e.Asks = tc.asks
 				}
@@ -88,7 +88,7 @@ func TestWhatEachRequestMayLack(t *testing.T) {
 			for _, n := range has {
 				commit(observe.Event{Op: n, Replica: 2, Incarnation: 2})
 			}
-			c.Observe(observe.Event{Action: "NewIncarnation", Replica: 2, Incarnation: 2, Op: 3, Count: 2, Key: "i1:g0:0"})
+			c.Observe(observe.Event{Action: observe.NewIncarnation, Replica: 2, Incarnation: 2, Op: 3, Count: 2, Key: "i1:g0:0"})
 			return c.Violations()
 		}
 		for _, p := range append(tc.may, tc.not...) {
@@ -113,8 +113,8 @@ func TestStateThatWasCopiedUnheard(t *testing.T) {
 		c := watched(story())
 		facts := good().v.Facts
 		facts.Incarnation, facts.Applied, facts.End = 2, applied, end
-		c.Observe(observe.Event{Action: "Boot", Replica: 2, Incarnation: 2, Op: 4, Applied: applied, Generation: 1, End: end})
-		c.Observe(observe.Event{Action: "NewIncarnation", Replica: 2, Incarnation: 2, Op: applied, Count: 2, Key: "i1:g1:1"})
+		c.Observe(observe.Event{Action: observe.Boot, Replica: 2, Incarnation: 2, Op: 4, Applied: applied, Generation: 1, End: end})
+		c.Observe(observe.Event{Action: observe.NewIncarnation, Replica: 2, Incarnation: 2, Op: applied, Count: 2, Key: "i1:g1:1"})
 		c.Booted(1, 2, 0, &subject{v: replica.View{Member: 2, Incarnation: 2, Facts: facts}})
 		return c
 	}
@@ -138,17 +138,17 @@ func TestStateOfAnIncarnationNobodyLivedIn(t *testing.T) {
 	begin := func(boundary op.Number, reported int) *Checker {
 		c := watched(story())
 		boots := func(i op.Incarnation, applied op.Number, g op.Generation, b op.Number) {
-			c.Observe(observe.Event{Action: "CopyState", Replica: 2, Incarnation: i, Op: applied, Applied: applied, Generation: g})
+			c.Observe(observe.Event{Action: observe.CopyState, Replica: 2, Incarnation: i, Op: applied, Applied: applied, Generation: g})
 			facts := good().v.Facts
 			facts.Incarnation, facts.Applied, facts.Generation, facts.Boundary, facts.End = i, applied, g, b, 0
 			c.Booted(1, 2, 0, &subject{v: replica.View{Member: 2, Incarnation: i, Facts: facts, Last: applied}})
 		}
-		c.Observe(observe.Event{Action: "CopyState", Replica: 2, Incarnation: 2, Op: 6, Applied: 6, Generation: 1, End: 1})
+		c.Observe(observe.Event{Action: observe.CopyState, Replica: 2, Incarnation: 2, Op: 6, Applied: 6, Generation: 1, End: 1})
 		for _, e := range []observe.Event{
-			{Action: "Commit", Op: 7, Term: 2, Kind: "purge", Asks: op.Purge, Generation: 3},
-			{Action: "PurgeBegin", Op: 7, Generation: 3, End: 1},
-			{Action: "PurgeSwitch", Op: 7, Generation: 3, End: 1},
-			{Action: "PurgeComplete", Op: 7, Generation: 3},
+			{Action: observe.Commit, Op: 7, Term: 2, Kind: "purge", Asks: op.Purge, Generation: 3},
+			{Action: observe.PurgeBegin, Op: 7, Generation: 3, End: 1},
+			{Action: observe.PurgeSwitch, Op: 7, Generation: 3, End: 1},
+			{Action: observe.PurgeComplete, Op: 7, Generation: 3},
 		}[:reported] {
 			e.Replica, e.Incarnation = 2, 2
 			c.Observe(e)

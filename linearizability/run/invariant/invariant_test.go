@@ -36,18 +36,18 @@ func story() events {
 			out = append(out, e)
 		}
 	}
-	say(observe.Event{Action: "Commit", Op: 2, Term: 1, Kind: "append", Asks: op.Append, Count: 2})
-	say(observe.Event{Action: "Materialize", Op: 2, Kind: "append", Count: 2, End: 2})
-	say(observe.Event{Action: "Commit", Op: 3, Term: 1, Kind: "store", Asks: op.StoreBookmark, Key: "consumer-1", Offset: 1})
-	say(observe.Event{Action: "Materialize", Op: 3, Kind: "store", Key: "consumer-1", Offset: 1, End: 2})
-	say(observe.Event{Action: "Commit", Op: 4, Term: 1, Kind: "purge", Asks: op.Purge, Generation: 1})
-	say(observe.Event{Action: "PurgeBegin", Op: 4, Generation: 1, End: 2})
-	say(observe.Event{Action: "PurgeSwitch", Op: 4, Generation: 1, End: 2})
-	say(observe.Event{Action: "PurgeComplete", Op: 4, Generation: 1})
-	say(observe.Event{Action: "Commit", Op: 5, Term: 1, Kind: "append", Asks: op.Append, Count: 1, Generation: 1})
-	say(observe.Event{Action: "Materialize", Op: 5, Kind: "append", Count: 1, Generation: 1, End: 1})
-	say(observe.Event{Action: "Commit", Op: 6, Term: 2, Kind: "purge", Asks: op.Purge, Generation: 1})
-	say(observe.Event{Action: "PurgeDuplicate", Op: 6, Generation: 1, End: 1})
+	say(observe.Event{Action: observe.Commit, Op: 2, Term: 1, Kind: "append", Asks: op.Append, Count: 2})
+	say(observe.Event{Action: observe.Materialize, Op: 2, Kind: "append", Count: 2, End: 2})
+	say(observe.Event{Action: observe.Commit, Op: 3, Term: 1, Kind: "store", Asks: op.StoreBookmark, Key: "consumer-1", Offset: 1})
+	say(observe.Event{Action: observe.Materialize, Op: 3, Kind: "store", Key: "consumer-1", Offset: 1, End: 2})
+	say(observe.Event{Action: observe.Commit, Op: 4, Term: 1, Kind: "purge", Asks: op.Purge, Generation: 1})
+	say(observe.Event{Action: observe.PurgeBegin, Op: 4, Generation: 1, End: 2})
+	say(observe.Event{Action: observe.PurgeSwitch, Op: 4, Generation: 1, End: 2})
+	say(observe.Event{Action: observe.PurgeComplete, Op: 4, Generation: 1})
+	say(observe.Event{Action: observe.Commit, Op: 5, Term: 1, Kind: "append", Asks: op.Append, Count: 1, Generation: 1})
+	say(observe.Event{Action: observe.Materialize, Op: 5, Kind: "append", Count: 1, Generation: 1, End: 1})
+	say(observe.Event{Action: observe.Commit, Op: 6, Term: 2, Kind: "purge", Asks: op.Purge, Generation: 1})
+	say(observe.Event{Action: observe.PurgeDuplicate, Op: 6, Generation: 1, End: 1})
 	return out
 }
 
@@ -90,7 +90,7 @@ func TestNothingIsWrongWithAGoodRun(t *testing.T) {
 // storesInFresh makes log entry 7 store consumer offset 0 in generation 1, and acknowledges it to a
 // client that sent the position from as a plain offset.
 func (c *Checker) storesInFresh(from op.Position) {
-	c.Observe(observe.Event{Action: "Materialize", Replica: 1, Op: 7, Kind: "store", Key: "consumer-1", Generation: 1, End: 1})
+	c.Observe(observe.Event{Action: observe.Materialize, Replica: 1, Op: 7, Kind: "store", Key: "consumer-1", Generation: 1, End: 1})
 	c.Answered(9, 1, &op.Request{Kind: op.StoreBookmark, Key: op.Key{ID: 1}, At: from, Bare: true}, &op.Reply{}, 7, 6)
 }
 
@@ -168,27 +168,27 @@ func TestEachPropertyIsSeenToFail(t *testing.T) {
 		{"CommittedPrefixSafe", "another term", edit(1, func(e *observe.Event) { e.Term = 2 })},
 		{"CommittedPrefixSafe", "another op", edit(5, func(e *observe.Event) { e.Key = "group-1" })},
 		{"CommittedPrefixSafe", "two leaders", with(func(c *Checker, m *subject) {
-			c.Observe(observe.Event{Action: "BecomeLeader", Replica: 1, Term: 3})
-			c.Observe(observe.Event{Action: "BecomeLeader", Replica: 2, Term: 3})
+			c.Observe(observe.Event{Action: observe.BecomeLeader, Replica: 1, Term: 3})
+			c.Observe(observe.Event{Action: observe.BecomeLeader, Replica: 2, Term: 3})
 		})},
 		{"NoHiddenFresh", "an op skipped", edit(7, func(e *observe.Event) { e.Op = 4 })},
 		{"NoHiddenFresh", "a stale read", with(func(c *Checker, m *subject) {
 			c.Answered(9, 1, &op.Request{Kind: op.Poll}, &op.Reply{Count: 1}, 4, 5)
 		})},
 		{"NoPhantomEmpty", "an offer of who is behind", with(func(c *Checker, m *subject) {
-			c.Observe(observe.Event{Action: "OfferTransfer", Replica: 1, Op: 4, Last: 7, Applied: 6})
+			c.Observe(observe.Event{Action: observe.OfferTransfer, Replica: 1, Op: 4, Last: 7, Applied: 6})
 		})},
 		{"NoPhantomEmpty", "an offer of more than is applied", with(func(c *Checker, m *subject) {
-			c.Observe(observe.Event{Action: "OfferTransfer", Replica: 1, Op: 7, Applied: 6})
+			c.Observe(observe.Event{Action: observe.OfferTransfer, Replica: 1, Op: 7, Applied: 6})
 		})},
 		{"NoPhantomEmpty", "an empty stale read", with(func(c *Checker, m *subject) {
 			c.Answered(9, 1, &op.Request{Kind: op.Poll}, &op.Reply{}, 4, 5)
 		})},
 		{"BoundaryScope", "an op below the boundary again", with(func(c *Checker, m *subject) {
-			c.Observe(observe.Event{Action: "Materialize", Replica: 1, Op: 3, Kind: "store", Key: "consumer-1", Offset: 1, Generation: 1, End: 1})
+			c.Observe(observe.Event{Action: observe.Materialize, Replica: 1, Op: 3, Kind: "store", Key: "consumer-1", Offset: 1, Generation: 1, End: 1})
 		})},
 		{"RetryIdempotent", "completed again", with(func(c *Checker, m *subject) {
-			c.Observe(observe.Event{Action: "PurgeComplete", Replica: 1, Op: 7, Generation: 1})
+			c.Observe(observe.Event{Action: observe.PurgeComplete, Replica: 1, Op: 7, Generation: 1})
 		})},
 		{"RetryIdempotent", "a duplicate that changes the end", edit(22, func(e *observe.Event) { e.End = 0 })},
 		{"RetryIdempotent", "a repeat with another answer", plane(meta.Result{Generation: 1}, meta.Result{Generation: 2})},
@@ -207,15 +207,15 @@ func TestEachPropertyIsSeenToFail(t *testing.T) {
 		})},
 		{"SiblingsIndependent", "a sibling refused", plane(meta.Result{Code: op.UnknownPartition}, meta.Result{Partition: 1})},
 		{"OnePurgeOutstanding", "proposed twice", with(func(c *Checker, m *subject) {
-			c.Observe(observe.Event{Action: "Commit", Replica: 1, Op: 7, Term: 2, Kind: "purge", Generation: 1})
+			c.Observe(observe.Event{Action: observe.Commit, Replica: 1, Op: 7, Term: 2, Kind: "purge", Generation: 1})
 		})},
 		{"IncarnationIsolation", "a bookmark of a namesake", look(func(m *subject) {
 			m.bookmarks = []engine.BookmarkEntry{{Key: op.Key{ID: 1}, Position: op.Position{Incarnation: 2, Generation: 1}, Op: 5}}
 		})},
 		{"BoundaryAgreement", "completed at another op", edit(15, func(e *observe.Event) { e.Op = 5 })},
-		{"BoundaryAgreement", "a purge passed over", edit(14, func(e *observe.Event) { e.Action, e.Kind, e.Generation = "Materialize", "other", 0 })},
+		{"BoundaryAgreement", "a purge passed over", edit(14, func(e *observe.Event) { e.Action, e.Kind, e.Generation = observe.Materialize, "other", 0 })},
 		{"BoundaryAgreement", "another boundary on disk", look(func(m *subject) { m.v.Facts.Boundary = 5 })},
-		{"CompletionLast", "completed without a switch", edit(12, func(e *observe.Event) { e.Action = "PurgeBegin" })},
+		{"CompletionLast", "completed without a switch", edit(12, func(e *observe.Event) { e.Action = observe.PurgeBegin })},
 		{"GenerationMonotone", "an older generation after a boot", boot(func(c *Checker, m *subject) { m.v.Facts.Generation = 0 })},
 		{"GenerationMonotone", "an older answer", list(op.LatestOffset, at(1, 1), at(0, 2))},
 		{"NoErrorNoAdvance", "a generation without its steps", boot(func(c *Checker, m *subject) { m.v.Facts.Generation, m.v.Facts.Boundary = 2, 6 })},
@@ -224,7 +224,7 @@ func TestEachPropertyIsSeenToFail(t *testing.T) {
 		{"AckDurable", "a memory lost", with(func(c *Checker, m *subject) {
 			c.Promises(true, true)
 			c.Sound()
-			c.Observe(observe.Event{Action: "Rejoin", Replica: 1})
+			c.Observe(observe.Event{Action: observe.Rejoin, Replica: 1})
 		})},
 		{"AckDurable", "what was synced forgotten", boot(func(c *Checker, m *subject) {
 			c.Sound()

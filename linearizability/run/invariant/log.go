@@ -20,54 +20,54 @@ func (c *Checker) Observe(e observe.Event) {
 	r := &p.replicas[e.Replica]
 	c.now, c.during = e.Time, occasion{action: e.Action}
 	defer c.leave()
-	if step := &c.steps[p.id][e.Replica]; sim.Inspects(e.Action) && *step != "CommitInstall" { // an install also reports a boot
+	if step := &c.steps[p.id][e.Replica]; sim.Inspects(e.Action) && *step != observe.CommitInstall { // an install also reports a boot
 		*step = e.Action
 	}
-	if e.Action == "OfferTransfer" && e.Applied < max(e.Op, e.Last) {
+	if e.Action == observe.OfferTransfer && e.Applied < max(e.Op, e.Last) {
 		c.report(p, e.Replica, "NoPhantomEmpty", "snapshot-offered-early",
 			"offered a snapshot at op %d after applying only op %d, but must first apply op %d", e.Op, actual(e.Applied), expected(max(e.Op, e.Last)))
 	}
-	if e.Action == "CommitInstall" {
+	if e.Action == observe.CommitInstall {
 		c.promised[p.id][e.Replica].recovering = true
 		c.checkLeftovers(p, &e)
 	}
 	if c.resets != nil {
 		c.observeReset(p, &e)
-		if e.Action != "BecomeLeader" && e.Action != "Commit" {
+		if e.Action != observe.BecomeLeader && e.Action != observe.Commit {
 			return
 		}
 	}
 	switch e.Action {
-	case "BecomeLeader":
+	case observe.BecomeLeader:
 		if who, ok := p.leaders[e.Term]; ok {
 			c.report(p, e.Replica, "CommittedPrefixSafe", "two-leaders", "became leader in term %d, in which replica %d was already leader", e.Term, who)
 		}
 		p.leaders[e.Term] = e.Replica
-	case "Boot":
+	case observe.Boot:
 		c.booting(p, r, &e)
-	case "Rejoin":
+	case observe.Rejoin:
 		if c.sound && c.promises == [2]bool{true, true} {
 			c.report(p, e.Replica, "AckDurable", "rejoin-on-sound-disk",
 				"lost data that had to be durable, although its disk is healthy, and rejoined its group as a new member: %v",
 				cmp.Or(e.Err, errors.New("a crash has erased the reason")))
 		}
-	case "NewIncarnation":
+	case observe.NewIncarnation:
 		c.incarnationStarted(p, &e)
-	case "Commit":
+	case observe.Commit:
 		c.commit(p, &e)
-	case "Materialize":
+	case observe.Materialize:
 		c.materialized(p, r, &e)
-	case "PurgeDuplicate":
+	case observe.PurgeDuplicate:
 		c.duplicate(p, r, &e)
-	case "PurgeSwitch":
+	case observe.PurgeSwitch:
 		r.switched = max(r.switched, e.Generation)
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		c.completed(p, r, &e)
-	case "CommitInstall":
+	case observe.CommitInstall:
 		c.installed(p, r, &e)
-	case "CopyState":
+	case observe.CopyState:
 		c.copied(p, r, &e)
-	case "ProcessCrash", "PowerLoss":
+	case observe.ProcessCrash, observe.PowerLoss:
 		r.up = false
 	}
 }

@@ -58,7 +58,7 @@ func TestPromisesOutliveRecovery(t *testing.T) {
 		"restart": func(c *Checker, m Subject) { c.Booted(9, 1, 0, m) },
 		"install": func(c *Checker, m Subject) {
 			c.parts[0].replicas[1].last = 5
-			c.Observe(observe.Event{Action: "CommitInstall", Replica: 1, Op: 6, Term: 2, Generation: 1, End: 1})
+			c.Observe(observe.Event{Action: observe.CommitInstall, Replica: 1, Op: 6, Term: 2, Generation: 1, End: 1})
 			c.Stepped(9, 1, 0, m)
 		},
 	}
@@ -103,10 +103,10 @@ func TestPromisesOutliveRecovery(t *testing.T) {
 func TestWinningATermTwice(t *testing.T) {
 	for _, second := range []int{1, 2} {
 		c := watched(nil)
-		c.Observe(observe.Event{Action: "BecomeLeader", Replica: 1, Term: 4})
+		c.Observe(observe.Event{Action: observe.BecomeLeader, Replica: 1, Term: 4})
 		c.Sent(0, &replica.Message{From: 1, Raft: &raftpb.Message{Type: raftpb.MsgVote.Enum(), Term: new(uint64(4))}}, 0)
 		require.Empty(t, c.Violations())
-		c.Observe(observe.Event{Action: "BecomeLeader", Replica: second, Term: 4})
+		c.Observe(observe.Event{Action: observe.BecomeLeader, Replica: second, Term: 4})
 		require.Len(t, c.Violations(), 1)
 	}
 }

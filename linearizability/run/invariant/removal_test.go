@@ -30,7 +30,7 @@ func (r removalRun) apply(in op.Incarnation, through op.Number) {
 		{Op: 3, Kind: "advance", Asks: r.kind, Offset: 1, Start: 1, End: 1},
 	}[:through-1] {
 		e.Replica, e.Term, e.Incarnation = 1, 2, in
-		for _, e.Action = range []observe.Action{"Commit", "Materialize"} {
+		for _, e.Action = range []observe.Action{observe.Commit, observe.Materialize} {
 			r.parts[0].replicas[1].last = e.Op - 1
 			r.Observe(e)
 		}
@@ -44,7 +44,7 @@ func (r removalRun) acknowledge(in op.Incarnation) {
 // continueFrom starts incarnation 2 with the ops through the given one.
 func (r removalRun) continueFrom(last op.Number) {
 	r.apply(2, last)
-	r.Observe(observe.Event{Action: "NewIncarnation", Replica: 1, Incarnation: 2, Op: last, Count: 2, Key: "i1:g0:0"})
+	r.Observe(observe.Event{Action: observe.NewIncarnation, Replica: 1, Incarnation: 2, Op: last, Count: 2, Key: "i1:g0:0"})
 }
 
 // poll begins a poll, and returns a function that answers it with a message at offset 0.

@@ -193,10 +193,10 @@ func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Num
 func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	a := c.resets[p.id]
 	r := &a.replicas[e.Replica]
-	if e.Action == "ProcessCrash" || e.Action == "PowerLoss" {
+	if e.Action == observe.ProcessCrash || e.Action == observe.PowerLoss {
 		r.held = nil // no client has a reply for them, and a crash may cut short the step that would release them
 	}
-	if r.over && e.Action != "Release" && e.Action != "Refuse" && e.Action != "Answer" && e.Action != "Serve" {
+	if r.over && e.Action != observe.Release && e.Action != observe.Refuse && e.Action != observe.Answer && e.Action != observe.Serve {
 		if len(r.held) > 0 {
 			c.report(p, e.Replica, "HeldCommits", "held-change-dropped",
 				"the %v was deferred during the cleanup of generation %d, but not released when the purge completed", r.held[0], r.done)
@@ -205,20 +205,20 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	}
 	c.observeFloors(p, e)
 	switch e.Action {
-	case "PowerLoss":
+	case observe.PowerLoss:
 		u := &a.unlinks[e.Replica]
 		u.restored = max(u.restored, u.pending)
-	case "Boot":
+	case observe.Boot:
 		r.found, r.over, r.held = e.Generation, false, nil
-	case "ResetFrontier":
+	case observe.ResetFrontier:
 		if e.Generation <= r.reset {
 			c.wrongFloor(p, e.Replica, "RetryIdempotent", "reset-repeated",
 				"reset generation %d a second time, when its log ended at offset %d", e.Generation, r.now.end)
 		}
 		r.cleaned = min(r.cleaned, e.Generation-1)
-	case "SyncSegments":
+	case observe.SyncSegments:
 		r.synced = e.Generation
-	case "ResetRecord":
+	case observe.ResetRecord:
 		if r.synced < e.Generation {
 			c.report(p, e.Replica, "CompletionLast", "reset-before-sync",
 				"the reset to generation %d was recorded before the deletion of the old segments was durable", e.Generation)
@@ -231,15 +231,15 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		r.reset, r.floor, r.now, r.kept = e.Generation, e.Op, state{gen: e.Generation}, 0
 		c.resetFloor(p, e.Replica, e.Generation, e.Op)
 		c.checkRemoved(p, e.Replica, e.Generation, e.Op)
-	case "SyncBookmarks":
+	case observe.SyncBookmarks:
 		r.cleaned = e.Generation
-	case "PurgeComplete":
+	case observe.PurgeComplete:
 		if r.reset != e.Generation && r.found != e.Generation || r.cleaned < e.Generation {
 			c.report(p, e.Replica, "CompletionLast", "completed-before-cleanup",
 				"the purge to generation %d was recorded as complete, but messages are reset for generation %d and bookmarks cleaned up for generation %d", e.Generation, r.reset, r.cleaned)
 		}
 		r.done, r.over = e.Generation, true
-	case "Filtered":
+	case observe.Filtered:
 		c.resetOrder(p, r, e)
 		if e.Op > r.floor {
 			c.report(p, e.Replica, "BoundaryScope", "discarded-above-floor", "op %d was discarded, although it is above the floor, op %d", e.Op, r.floor)
@@ -255,7 +255,7 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		if e.Kind == "store" {
 			c.executedStore(p, e, r.now.gen, true)
 		}
-	case "Materialize":
+	case observe.Materialize:
 		c.resetOrder(p, r, e)
 		did := effect{e.Kind, e.Key, e.Offset, e.Count, 0}
 		c.resetCompare(p, r, e, did)
@@ -280,18 +280,18 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		case "store":
 			c.executedStore(p, e, r.now.gen, false)
 		}
-	case "StageManifest":
+	case observe.StageManifest:
 		r.staged, r.sender = false, e.Peer
-	case "DropTransfer":
+	case observe.DropTransfer:
 		r.staged = false
-	case "StageState": // a crash may keep the replica from reporting the install
+	case observe.StageState: // a crash may keep the replica from reporting the install
 		r.staged = true
 		p.stores.inherit(e.Replica, r.sender, e.Op)
-	case "CommitInstall":
+	case observe.CommitInstall:
 		c.resetInstalled(p, r, e)
-	case "Hold":
+	case observe.Hold:
 		r.held = append(r.held, changeOf(e))
-	case "Release", "Refuse": // proposed, or refused without effect
+	case observe.Release, observe.Refuse: // proposed, or refused without effect
 		if len(r.held) == 0 || r.held[0] != changeOf(e) {
 			c.report(p, e.Replica, "HeldCommits", "held-change-out-of-order",
 				"the %v was released late or out of order; the changes that were due are %v", actual(changeOf(e)), expected(r.held))

@@ -24,23 +24,23 @@ func newResets() resets {
 
 // appends makes a replica apply an append of one message at an offset of a generation.
 func (r resets) appends(id int, n op.Number, g op.Generation, o op.Offset) {
-	r.c.Observe(observe.Event{Action: "Materialize", Replica: id, Op: n, Kind: "append", Count: 1, Offset: o, Generation: g, End: o + 1})
+	r.c.Observe(observe.Event{Action: observe.Materialize, Replica: id, Op: n, Kind: "append", Count: 1, Offset: o, Generation: g, End: o + 1})
 }
 
 func (r resets) filters(id int, n op.Number, g op.Generation) {
-	r.c.Observe(observe.Event{Action: "Filtered", Replica: id, Op: n, Kind: "append", Count: 1, Generation: g})
+	r.c.Observe(observe.Event{Action: observe.Filtered, Replica: id, Op: n, Kind: "append", Count: 1, Generation: g})
 }
 
 func (r resets) stores(id int, n op.Number, g op.Generation, end op.Offset) {
-	r.c.Observe(observe.Event{Action: "Materialize", Replica: id, Op: n, Kind: "store", Key: "consumer-1", Generation: g, End: end})
+	r.c.Observe(observe.Event{Action: observe.Materialize, Replica: id, Op: n, Kind: "store", Key: "consumer-1", Generation: g, End: end})
 }
 
 func (r resets) purges(id int, g op.Generation, floor op.Number) {
-	r.c.Observe(observe.Event{Action: "ResetFrontier", Replica: id, Generation: g})
-	r.c.Observe(observe.Event{Action: "SyncSegments", Replica: id, Generation: g})
-	r.c.Observe(observe.Event{Action: "ResetRecord", Replica: id, Generation: g, Op: floor})
-	r.c.Observe(observe.Event{Action: "SyncBookmarks", Replica: id, Generation: g})
-	r.c.Observe(observe.Event{Action: "PurgeComplete", Replica: id, Generation: g})
+	r.c.Observe(observe.Event{Action: observe.ResetFrontier, Replica: id, Generation: g})
+	r.c.Observe(observe.Event{Action: observe.SyncSegments, Replica: id, Generation: g})
+	r.c.Observe(observe.Event{Action: observe.ResetRecord, Replica: id, Generation: g, Op: floor})
+	r.c.Observe(observe.Event{Action: observe.SyncBookmarks, Replica: id, Generation: g})
+	r.c.Observe(observe.Event{Action: observe.PurgeComplete, Replica: id, Generation: g})
 }
 
 // seen gives the checker the reply to an append.
@@ -127,24 +127,24 @@ func TestHeldDuringACleanup(t *testing.T) {
 	store := func(r resets, did observe.Action, o op.Offset) {
 		r.c.Observe(observe.Event{Action: did, Replica: 1, Kind: "store", Key: "a", Offset: o, Generation: 1})
 	}
-	at := func(o op.Offset) func(resets) { return func(r resets) { store(r, "Hold", o) } }
+	at := func(o op.Offset) func(resets) { return func(r resets) { store(r, observe.Hold, o) } }
 	cleanup := func(r resets) {
-		r.c.Observe(observe.Event{Action: "ResetFrontier", Replica: 1, Generation: 1})
-		r.c.Observe(observe.Event{Action: "SyncSegments", Replica: 1, Generation: 1})
-		r.c.Observe(observe.Event{Action: "ResetRecord", Replica: 1, Generation: 1, Op: 1})
+		r.c.Observe(observe.Event{Action: observe.ResetFrontier, Replica: 1, Generation: 1})
+		r.c.Observe(observe.Event{Action: observe.SyncSegments, Replica: 1, Generation: 1})
+		r.c.Observe(observe.Event{Action: observe.ResetRecord, Replica: 1, Generation: 1, Op: 1})
 	}
-	done := func(r resets) { see("SyncBookmarks", "")(r); see("PurgeComplete", "")(r) }
+	done := func(r resets) { see(observe.SyncBookmarks, "")(r); see(observe.PurgeComplete, "")(r) }
 	for _, tc := range []struct {
 		name  string
 		steps []func(resets)
 		want  []string
 	}{
-		{"let go in order", []func(resets){cleanup, see("Hold", "a"), see("Hold", "b"), done, see("Release", "a"), see("Release", "b"), see("Serve", "")}, nil},
-		{"refused", []func(resets){cleanup, see("Hold", "a"), see("Hold", "b"), see("Refuse", "a"), see("Refuse", "b"), done, see("Commit", "")}, nil},
-		{"in another order", []func(resets){cleanup, see("Hold", "a"), see("Hold", "b"), done, see("Release", "b")}, []string{"HeldCommits"}},
-		{"of one key in another order", []func(resets){cleanup, at(1), at(2), done, func(r resets) { store(r, "Release", 2) }}, []string{"HeldCommits"}},
-		{"forgotten", []func(resets){cleanup, see("Hold", "a"), done, see("Journal", "")}, []string{"HeldCommits"}},
-		{"lost in a crash", []func(resets){cleanup, see("Hold", "a"), done, see("ProcessCrash", "")}, nil},
+		{"let go in order", []func(resets){cleanup, see(observe.Hold, "a"), see(observe.Hold, "b"), done, see(observe.Release, "a"), see(observe.Release, "b"), see(observe.Serve, "")}, nil},
+		{"refused", []func(resets){cleanup, see(observe.Hold, "a"), see(observe.Hold, "b"), see(observe.Refuse, "a"), see(observe.Refuse, "b"), done, see(observe.Commit, "")}, nil},
+		{"in another order", []func(resets){cleanup, see(observe.Hold, "a"), see(observe.Hold, "b"), done, see(observe.Release, "b")}, []string{"HeldCommits"}},
+		{"of one key in another order", []func(resets){cleanup, at(1), at(2), done, func(r resets) { store(r, observe.Release, 2) }}, []string{"HeldCommits"}},
+		{"forgotten", []func(resets){cleanup, see(observe.Hold, "a"), done, see(observe.Journal, "")}, []string{"HeldCommits"}},
+		{"lost in a crash", []func(resets){cleanup, see(observe.Hold, "a"), done, see(observe.ProcessCrash, "")}, nil},
 		{"not held", []func(resets){cleanup, func(r resets) { r.stores(1, 2, 1, 0) }}, []string{"HeldCommits"}},
 	} {
 		r := newResets()
@@ -221,7 +221,7 @@ func TestResetInstalls(t *testing.T) {
 			v := replica.View{}
 			v.Facts.Boundary = tc.floor
 			r.c.resets[0].replicas[1].member = &subject{v: v}
-			r.c.Observe(observe.Event{Action: "CommitInstall", Replica: 1, Op: tc.op, Generation: tc.gen, End: 3})
+			r.c.Observe(observe.Event{Action: observe.CommitInstall, Replica: 1, Op: tc.op, Generation: tc.gen, End: 3})
 			if tc.then != nil {
 				tc.then(r)
 			}
@@ -236,7 +236,7 @@ func TestResetFloorOfAnother(t *testing.T) {
 	for floor, want := range map[op.Number][]string{5: nil, 4: {"BoundaryAgreement", "NoHiddenFresh", "NoHiddenFresh"}} { // that of replica 2
 		r := newResets()
 		r.purges(2, 1, floor)
-		for _, a := range []observe.Action{"StageManifest", "StageState"} {
+		for _, a := range []observe.Action{observe.StageManifest, observe.StageState} {
 			r.c.Observe(observe.Event{Action: a, Replica: 1, Op: 3})
 		}
 		v := replica.View{Last: 3}
@@ -257,8 +257,8 @@ func TestResetInstallSeenByABoot(t *testing.T) {
 		want []string
 	}{
 		{nil, []string{"NoErrorNoAdvance"}},
-		{[]observe.Action{"StageManifest", "StageState"}, nil},
-		{[]observe.Action{"StageManifest", "StageState", "DropTransfer"}, []string{"NoErrorNoAdvance"}},
+		{[]observe.Action{observe.StageManifest, observe.StageState}, nil},
+		{[]observe.Action{observe.StageManifest, observe.StageState, observe.DropTransfer}, []string{"NoErrorNoAdvance"}},
 	} {
 		r := newResets()
 		r.appends(1, 2, 0, 0)

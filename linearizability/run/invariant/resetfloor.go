@@ -78,11 +78,11 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 	a := c.resets[p.id]
 	r, o := &a.replicas[e.Replica], &a.origins[e.Replica]
 	switch e.Action {
-	case "BecomeLeader":
+	case observe.BecomeLeader:
 		a.noteElection()
-	case "Boot", "Journal":
+	case observe.Boot, observe.Journal:
 		o.journalEnd = e.Last
-	case "ResetFrontier":
+	case observe.ResetFrontier:
 		if e.Generation > r.reset && o.journalEnd != 0 && e.Op != o.journalEnd {
 			c.wrongFloor(p, e.Replica, "BoundaryScope", "floor-is-not-journal-end",
 				"chose op %d as the floor of generation %d, but its journal ends at op %d", actual(e.Op), e.Generation, expected(o.journalEnd))
@@ -92,7 +92,7 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 		return
 	}
 	switch e.Action {
-	case "ResetFrontier":
+	case observe.ResetFrontier:
 		if e.Generation > o.requested {
 			c.wrongFloor(p, e.Replica, "NoFreshLoss", "reset-not-requested",
 				"began the reset to generation %d, but was told of purges only up to generation %d", actual(e.Generation), expected(o.requested))
@@ -101,20 +101,20 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 			next := a.model.reset(o.current, cut{e.Generation, e.Op}, r.last)
 			o.stored = append(o.stored, storedAncestry{o.home, next})
 		}
-	case "ResetRecord":
+	case observe.ResetRecord:
 		c.adoptFloor(p, e.Replica, o.home, cut{e.Generation, e.Op})
-	case "OfferTransfer":
+	case observe.OfferTransfer:
 		if o.offered == nil {
 			o.offered = map[offer]*ancestry{}
 		}
 		at := cut{e.Generation, e.Boundary}
 		o.offered[offer{at, e.Op}] = a.find(e.Replica, o.home, at)
-	case "StageManifest":
+	case observe.StageManifest:
 		if sent := a.origins[e.Peer].offered[offer{cut{e.Generation, e.Boundary}, e.Op}]; sent != nil {
 			o.stored = append(o.stored, storedAncestry{e.Key, sent})
 		}
-	case "Materialize", "Filtered":
-		if e.Action == "Materialize" && o.due > r.reset && r.done == r.reset {
+	case observe.Materialize, observe.Filtered:
+		if e.Action == observe.Materialize && o.due > r.reset && r.done == r.reset {
 			c.wrongFloor(p, e.Replica, "PurgeEventuallyApplied", "reset-postponed",
 				"applied op %d in generation %d, although it had been told of the purge to generation %d", e.Op, r.reset, o.due)
 		}

@@ -3,6 +3,7 @@ package invariant
 import (
 	"slices"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/engine"
 	"purgelab/model"
@@ -37,10 +38,10 @@ func (c *Checker) Executed(id int, part op.Partition, n op.Number, r *op.Request
 		return
 	}
 	a := c.resets[part].origins[id].current
-	c.during = occasion{action: "Materialize", request: r}
+	c.during = occasion{action: observe.Materialize, request: r}
 	defer c.leave()
 	if a != nil && n <= a.floor {
-		c.during.action = "Filtered"
+		c.during.action = observe.Filtered
 	}
 	if m.logged(n).request == nil {
 		m.add(c.now, n, r, &reply, c.sessions)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -165,7 +166,7 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	if p.incarnation != 0 && p.incarnation != i {
 		return
 	}
-	c.during = occasion{action: "Materialize"}
+	c.during = occasion{action: observe.Materialize}
 	defer c.leave()
 	f := p.opRecord(n)
 	if f.executed != nil {

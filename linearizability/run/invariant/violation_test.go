@@ -17,7 +17,7 @@ func TestFieldsOfAStaleRead(t *testing.T) {
 	c := New(3, 1, 1)
 	c.Answered(7, 2, &op.Request{Kind: op.Poll, Strategy: op.First, Max: 5}, &op.Reply{Count: 1}, 40, 45)
 	require.Equal(t, []Violation{{
-		Property: "NoHiddenFresh", Check: "stale-read", At: 7, Replica: 2, Action: "Answer", Op: 40, OtherOp: 45,
+		Property: "NoHiddenFresh", Check: "stale-read", At: 7, Replica: 2, Action: observe.Answer, Op: 40, OtherOp: 45,
 		Request: "poll first max 5", Expected: "45", Actual: "40",
 		Text: "served poll from the state at op 40, but op 45 was committed before the request was sent; " +
 			"it has sent no new ReadIndex round since that commit, so none confirmed its leadership for this read",
@@ -72,7 +72,7 @@ func TestViolationIsExpectedOnlyAfterItsCause(t *testing.T) {
 			c := New(3, 2, 1)
 			c.Design(replica.ResetRecord)
 			for _, r := range x.resets {
-				for _, action := range []observe.Action{"SyncSegments", "ResetRecord"} {
+				for _, action := range []observe.Action{observe.SyncSegments, observe.ResetRecord} {
 					c.Observe(observe.Event{Time: 10, Replica: r.replica, Action: action, Generation: r.gen, Op: r.floor})
 				}
 			}
@@ -98,7 +98,7 @@ func TestSkippedGenerationHasTheCauseOfItsReset(t *testing.T) {
 		floors []op.Number
 	}{{2, []op.Number{5, 5}}, {4, []op.Number{7, 8}}, {6, []op.Number{9, 9}}} {
 		for i, floor := range reset.floors {
-			for _, action := range []observe.Action{"SyncSegments", "ResetRecord"} {
+			for _, action := range []observe.Action{observe.SyncSegments, observe.ResetRecord} {
 				c.Observe(observe.Event{Time: 10, Replica: i + 1, Action: action, Generation: reset.gen, Op: floor})
 			}
 		}
@@ -118,7 +118,7 @@ func TestFloorBeyondTheJournalExcusesNothing(t *testing.T) {
 		c := New(3, 1, 1)
 		c.Design(replica.ResetRecord)
 		for id, x := range []struct{ last, floor op.Number }{{5, 5}, {6, floor}} {
-			for _, action := range []observe.Action{"Journal", "ResetFrontier", "SyncSegments", "ResetRecord"} {
+			for _, action := range []observe.Action{observe.Journal, observe.ResetFrontier, observe.SyncSegments, observe.ResetRecord} {
 				c.Observe(observe.Event{Replica: id + 1, Action: action, Generation: 1, Op: x.floor, Last: x.last})
 			}
 		}
@@ -148,8 +148,8 @@ func TestFailureLineNamesTheStepAndTheError(t *testing.T) {
 	c := New(3, 1, 1)
 	c.Promises(true, true)
 	c.Sound()
-	c.Observe(observe.Event{Time: 7, Replica: 2, Action: "Rejoin", Err: errors.New("bad frame")})
-	c.Report(8, "AckDurable", &sim.Obstacle{Check: "seal-not-durable", Replica: 1, Action: "Boot", Trial: "a power loss", Text: "it is not sealed", Unlocated: true})
+	c.Observe(observe.Event{Time: 7, Replica: 2, Action: observe.Rejoin, Err: errors.New("bad frame")})
+	c.Report(8, "AckDurable", &sim.Obstacle{Check: "seal-not-durable", Replica: 1, Action: observe.Boot, Trial: "a power loss", Text: "it is not sealed", Unlocated: true})
 	list := c.Violations()
 	require.Equal(t, "bad frame", list[0].Error)
 	require.Regexp(t, `^AckDurable: replica 2, partition 0, at 7 ms, in Rejoin: lost data .*: bad frame$`, list[0].String())
@@ -161,7 +161,7 @@ func TestLiveReplicaIsReportedBeforeItsTrial(t *testing.T) {
 	c, m := promising()
 	c.Booted(8, 1, 0, m)
 	require.Empty(t, c.Violations())
-	c.Observe(observe.Event{Time: 9, Replica: 1, Action: "Checkpoint"})
+	c.Observe(observe.Event{Time: 9, Replica: 1, Action: observe.Checkpoint})
 	m.bookmarks = []engine.BookmarkEntry{{Position: op.Position{Incarnation: 9}}}
 	c.Probed(9, 1, 0, &sim.Recovery{Failure: "a power loss", Member: m, Live: m.v})
 	list := c.Violations()

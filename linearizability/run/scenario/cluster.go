@@ -223,14 +223,14 @@ type sink struct {
 func (s sink) Observe(e observe.Event) {
 	e.Time, e.Replica, e.Partition = s.w.now, s.id, s.shard
 	switch e.Action {
-	case "Commit":
+	case observe.Commit:
 		s.w.committed = max(s.w.committed, e.Op)
-	case "NewIncarnation":
+	case observe.NewIncarnation:
 		if s.w.Begin(&e) {
 			s.w.committed = e.Op
 			s.w.succession.Begin(&s.w.rec, s.w.now, s.shard, host.IncarnationReply(&e))
 		}
-	case "Rejoin":
+	case observe.Rejoin:
 		s.w.nodes[s.id].rejoins++
 	}
 	s.w.trace = append(s.w.trace, e)

@@ -121,7 +121,7 @@ func (r *Result) drive(on defect.Set) {
 	}
 	stuck := d.settle()
 	if stuck == "" && r.Policy == (replica.Policy{}) { // acknowledged ops must also survive a power loss
-		d.take(&behaviours.Act{Event: observe.Event{Action: "PowerLoss"}, With: map[string]any{"keep": "none"}})
+		d.take(&behaviours.Act{Event: observe.Event{Action: observe.PowerLoss}, With: map[string]any{"keep": "none"}})
 		stuck = d.settle()
 	}
 	r.addViolations(d.watch)
@@ -152,7 +152,7 @@ func (d *driven) take(a *behaviours.Act) string {
 	err := d.Take(a)
 	switch {
 	case err != nil:
-	case a.Action == "BeginSequence":
+	case a.Action == observe.BeginSequence:
 		err = d.restartOpNumbers()
 	case a.Action == "Recreate":
 		d.part++
@@ -247,7 +247,7 @@ func (d *driven) settle() string {
 func (r *Result) sequences() int {
 	n := 1
 	for _, x := range r.Scenario.Steps {
-		if x.act != nil && (x.act.Action == "BeginSequence" || x.act.Action == "Recreate") {
+		if x.act != nil && (x.act.Action == observe.BeginSequence || x.act.Action == "Recreate") {
 			n++
 		}
 	}

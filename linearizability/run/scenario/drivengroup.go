@@ -65,7 +65,7 @@ func (d *drivenGroup) Observe(e observe.Event) {
 	if d.lineage.Begin(&e) {
 		d.committed = e.Op
 		d.succession.Begin(&d.rec, d.now, 0, host.IncarnationReply(&e))
-	} else if e.Action == "Commit" && max(e.Incarnation, 1) == d.lineage.Begun {
+	} else if e.Action == observe.Commit && max(e.Incarnation, 1) == d.lineage.Begun {
 		d.committed = max(d.committed, e.Op)
 	}
 	d.r.Trace = append(d.r.Trace, e)
@@ -168,7 +168,7 @@ func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	r.seen = r.Scenario.Replicas
 	const more = 8 // clients in addition to one per step: the registration and the final requests
 	d := &drivenGroup{r: r, asked: map[uint64]*driveCall{}, sessions: map[op.Session]*driveCall{}, lineage: host.Lineage{Begun: 1}, booted: make([]replica.View, r.seen+1)}
-	rejoins := slices.ContainsFunc(r.Scenario.Steps, func(s Step) bool { return s.act.Action == "Rejoin" })
+	rejoins := slices.ContainsFunc(r.Scenario.Steps, func(s Step) bool { return s.act.Action == observe.Rejoin })
 	d.watch = r.checker(r.seen, 1, len(r.Scenario.Steps)+more, !rejoins)
 	moving := slices.ContainsFunc(r.Scenario.Steps, func(s Step) bool { return replay.Moves(s.act) })
 	var err error
@@ -205,20 +205,20 @@ func (d *drivenGroup) take(a *behaviours.Act) string {
 	d.last = nil
 	err := d.Take(a)
 	words := d.leading()
-	if i, after := d.Incarnation(); a.Action == "NewIncarnation" {
+	if i, after := d.Incarnation(); a.Action == observe.NewIncarnation {
 		words = fmt.Sprintf("incarnation %d after op %d", i, after)
 	}
 	if a.Replica != 0 {
 		words = d.holds(d.Member(a.Replica))
 	}
 	switch c := d.last; {
-	case errors.Is(err, replay.ErrNotTaken) && a.Action == "Answer" && c != nil:
+	case errors.Is(err, replay.ErrNotTaken) && a.Action == observe.Answer && c != nil:
 		return "no answer yet"
 	case errors.Is(err, replay.ErrNotTaken):
 		return "not taken; " + words
 	case err != nil:
 		return d.r.describeError(err)
-	case a.Action == "Answer" && c.reply != nil:
+	case a.Action == observe.Answer && c.reply != nil:
 		return replyWords(d.r.Design, c.req, c.reply)
 	}
 	return words

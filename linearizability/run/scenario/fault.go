@@ -25,7 +25,7 @@ func (w *partition) stopped(n *node, err error) {
 		w.down(n, host.PowerLoss(nil))
 		n.ended = err
 	case len(w.all) > 1: // the other partitions keep running
-		w.stop(n, "ProcessCrash")
+		w.stop(n, observe.ProcessCrash)
 		n.ended = err
 	default:
 		w.down(n, host.ProcessCrash())
@@ -54,7 +54,7 @@ func (w *cluster) down(n *node, f host.Failure) {
 	for _, x := range w.all {
 		x.stop(x.nodes[n.ID], action)
 	}
-	if action == "PowerLoss" {
+	if action == observe.PowerLoss {
 		for _, x := range w.all {
 			x.checkSequenceLoss()
 		}

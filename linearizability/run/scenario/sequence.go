@@ -27,7 +27,7 @@ func (w *partition) checkSequenceLoss() {
 			// A replica with an error here will refuse to boot.
 			g = max(g, found)
 		}
-		sink{w, n.ID, w.shard}.Observe(observe.Event{Action: "BeginSequence"})
+		sink{w, n.ID, w.shard}.Observe(observe.Event{Action: observe.BeginSequence})
 	}
 	for _, c := range w.clients {
 		w.giveUp(c)

@@ -209,9 +209,9 @@ func (m *machine) Observe(e observe.Event) {
 	c := m.cluster
 	e.Time, e.Replica, e.Partition = c.now(), m.ID, c.partition
 	switch e.Action {
-	case "PurgeComplete", "PurgeDuplicate", "Serve", "Checkpoint", "CommitInstall":
-		m.stateChanged, m.installed = true, m.installed || e.Action == "CommitInstall"
-	case "NewIncarnation":
+	case observe.PurgeComplete, observe.PurgeDuplicate, observe.Serve, observe.Checkpoint, observe.CommitInstall:
+		m.stateChanged, m.installed = true, m.installed || e.Action == observe.CommitInstall
+	case observe.NewIncarnation:
 		if c.lineage.Begin(&e) {
 			c.succession.Begin(&c.history, e.Time, 0, host.IncarnationReply(&e))
 		}
@@ -363,7 +363,7 @@ func (m *machine) stop(f host.Failure) {
 	action := m.cluster.hosts.Crash(m.ID, f)
 	m.Observe(observe.Event{Action: action})
 	m.process, m.crash, m.restartAt = process{}, nil, m.cluster.ticks+1
-	if action == "PowerLoss" {
+	if action == observe.PowerLoss {
 		m.syncFailed, m.unclean = false, true
 		if m.cluster.restartsOpNumbers() {
 			m.restartOpNumbers()

@@ -314,16 +314,16 @@ func (p *partition) remove(applied op.Number) bool {
 // installed snapshot, and passes every event to the node's tracer.
 func (p *partition) Observe(e observe.Event) {
 	switch e.Action {
-	case "CommitInstall":
+	case observe.CommitInstall:
 		p.b.snapshots.Add(1)
 		p.log.Info("installed a snapshot", "op", e.Op)
-	case "RefuseTransfer", "DropTransfer":
+	case observe.RefuseTransfer, observe.DropTransfer:
 		p.b.transferFailures.Add(1)
-	case "BecomeLeader":
+	case observe.BecomeLeader:
 		p.log.Info("became leader", "term", e.Term)
-	case "Joined":
+	case observe.Joined:
 		p.log.Info("rejoined as a voter")
-	case "NewIncarnation":
+	case observe.NewIncarnation:
 		p.log.Warn("continuing in a new incarnation", "incarnation", e.Count, "agreed", e.Key, "forced", e.Kind == "forced")
 	}
 	p.b.trace.observe(p, &e)

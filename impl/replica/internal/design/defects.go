@@ -2,6 +2,7 @@ package design
 
 import (
 	"purgelab/impl/defect"
+	"purgelab/impl/observe"
 	"purgelab/impl/storage/engine"
 )
 
@@ -35,7 +36,7 @@ func (p *Purger) defectPostponePurge(h Host) error {
 		return nil
 	}
 	p.running.postponed = true
-	return h.Materialize(p.running.boundary, engine.Effect{}, "Materialize")
+	return h.Materialize(p.running.boundary, engine.Effect{}, observe.Materialize)
 }
 
 // DefectPostponed reports whether a committed purge is currently being delayed by an injected bug,

@@ -179,7 +179,7 @@ func (t *erase) begin() (bool, observe.Action, error) {
 	e.facts.Pending, e.facts.Front = &pending, max(e.facts.Front, pending.Boundary)
 	e.task, e.wiping = nil, true
 	e.wiped++
-	return true, "PurgeBegin", nil
+	return true, observe.PurgeBegin, nil
 }
 
 // clear adds the steps that durably empty a directory.
@@ -204,7 +204,7 @@ func (t *erase) clear(unlink, sync vfs.Label, dir string) {
 }
 
 func (t *erase) reset() (bool, observe.Action, error) {
-	return true, "PurgeSwitch", t.o.write("purge.switch.checkpoint", t.o.checkpointFile(), t.cp.encode())
+	return true, observe.PurgeSwitch, t.o.write("purge.switch.checkpoint", t.o.checkpointFile(), t.cp.encode())
 }
 
 func (t *erase) complete() (bool, observe.Action, error) {
@@ -225,5 +225,5 @@ func (t *erase) complete() (bool, observe.Action, error) {
 	e.marks.forget()
 	e.segs, e.mark, e.wiping = segs, segs.Mark(), false
 	e.useInPlace(t.cp, m.Marker)
-	return true, "PurgeComplete", nil
+	return true, observe.PurgeComplete, nil
 }

@@ -66,7 +66,7 @@ func TestOpenResumesInPlace(t *testing.T) {
 
 		e, r, err := Open(inPlaceOptions(d))
 		require.NoError(t, err)
-		require.Equal(t, []observe.Action{"PurgeSwitch", "PurgeComplete"}, r.Did)
+		require.Equal(t, []observe.Action{observe.PurgeSwitch, observe.PurgeComplete}, r.Did)
 		require.Equal(t, engine.Facts{Incarnation: 1, Generation: 3, Settled: 3, Boundary: 6, Applied: 6, Front: 6}, e.Facts())
 		require.Equal(t, "sessions", string(e.Extra()))
 		require.Empty(t, e.Bookmarks())

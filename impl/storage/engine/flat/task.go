@@ -51,7 +51,7 @@ func (t *save) Step() (done bool, did observe.Action, err error) {
 		return false, "", fmt.Errorf("flat: checkpoint of op %d: %w", t.cp.applied, err)
 	}
 	if done {
-		did = "Checkpoint"
+		did = observe.Checkpoint
 	}
 	return done, did, nil
 }
@@ -168,7 +168,7 @@ func (t *wipe) frontier() (bool, observe.Action, error) {
 	t.e.task = nil
 	t.e.wiping = true
 	t.e.wiped++
-	return true, "ResetFrontier", nil
+	return true, observe.ResetFrontier, nil
 }
 
 func (t *wipe) unlinkSegments() (bool, observe.Action, error) {
@@ -176,14 +176,14 @@ func (t *wipe) unlinkSegments() (bool, observe.Action, error) {
 	if more || err != nil {
 		return false, "", err
 	}
-	return true, "UnlinkSegments", nil
+	return true, observe.UnlinkSegments, nil
 }
 
 func (t *wipe) syncSegments() (bool, observe.Action, error) {
 	if err := t.o.FS.SyncDir("purge.segment.dirsync", t.e.o.segments()); err != nil {
 		return false, "", fmt.Errorf("%w: %w", engine.ErrNotSynced, err)
 	}
-	return true, "SyncSegments", nil
+	return true, observe.SyncSegments, nil
 }
 
 // record commits the purge by writing the file purge.reset, and switches the engine to the new
@@ -208,7 +208,7 @@ func (t *wipe) record() (bool, observe.Action, error) {
 		f.Previous.Bookmarks = nil // not read once the boundary is applied
 	}
 	e.pending()
-	return true, "ResetRecord", nil
+	return true, observe.ResetRecord, nil
 }
 
 func (t *wipe) unlinkBookmarks() (bool, observe.Action, error) {
@@ -221,7 +221,7 @@ func (t *wipe) unlinkBookmarks() (bool, observe.Action, error) {
 			return false, "", err
 		}
 	}
-	return true, "UnlinkBookmarks", nil
+	return true, observe.UnlinkBookmarks, nil
 }
 
 func (t *wipe) syncBookmarks() (bool, observe.Action, error) {
@@ -235,7 +235,7 @@ func (t *wipe) syncBookmarks() (bool, observe.Action, error) {
 		t.kind = op.Group
 		return false, "", nil
 	}
-	return true, "SyncBookmarks", nil
+	return true, observe.SyncBookmarks, nil
 }
 
 func (t *wipe) complete() (bool, observe.Action, error) {
@@ -245,5 +245,5 @@ func (t *wipe) complete() (bool, observe.Action, error) {
 	}
 	f.Settled, f.Pending = t.reset.generation, nil
 	e.unclaimed = true
-	return true, "PurgeComplete", nil
+	return true, observe.PurgeComplete, nil
 }
