@@ -251,26 +251,9 @@ func (m *Machine) admit(id memberID) {
 		m.out.Messages = append(m.out.Messages, Message{From: m.cfg.ID, To: memberid.Machine(id), Join: id})
 		return
 	}
-	if now.Joint() || now.Voter(id) {
-		return
+	if c, due := m.node.Admission(id); due {
+		_ = m.node.ProposeChange(c) // if the proposal is dropped, the joiner's next Join repeats it
 	}
-	c := consensus.Change{Add: id, Learner: true}
-	if now.Has(id) {
-		if match, ok := m.node.Match(id); !ok || match < st.Commit {
-			return
-		}
-		c.Learner = false
-	}
-	for _, list := range [][]uint64{now.Voters, now.Learners} {
-		for _, x := range list {
-			// Remove the machine's old IDs, but keep its old voter until the new member becomes one.
-			if memberid.Machine(x) == memberid.Machine(id) && x != id && !(c.Learner && now.Voter(x)) {
-				c.Remove = append(c.Remove, x)
-			}
-		}
-	}
-	// If the proposal is dropped, the joiner's next Join repeats it.
-	_ = m.node.ProposeChange(c)
 }
 
 // changed processes a list of Raft membership changes. If this replica is joining the Raft group

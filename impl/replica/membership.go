@@ -131,20 +131,9 @@ func (r *Replica) admitMember(id uint64) {
 		r.send(machine, Message{Join: id})
 		return
 	}
-	if r.group.changeTicks > 0 || now.Joint() || now.Voter(id) {
+	c, due := r.node.Admission(id)
+	if !due || r.group.changeTicks > 0 {
 		return
-	}
-	c := consensus.Change{Add: id, Learner: !now.Has(id)}
-	if !c.Learner {
-		if match, ok := r.node.Match(id); !ok || match < r.node.Status().Commit {
-			return
-		}
-	}
-	for _, old := range slices.Concat(now.Voters, now.Learners) {
-		// The machine's old voter stays until the new member becomes one.
-		if memberid.Machine(old) == machine && old != id && !(c.Learner && now.Voter(old)) {
-			c.Remove = append(c.Remove, old)
-		}
 	}
 	if err := r.node.ProposeChange(c); err != nil {
 		r.logError(hclog.Debug, "membership change rejected", err)
