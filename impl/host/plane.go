@@ -17,7 +17,7 @@ import (
 func Standing(s replica.Standing) meta.Standing {
 	out := meta.Standing{Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless}
 	if s.Suspect || s.Sealed {
-		out.Evidence = meta.Evidence{Intact: s.Evidence.Intact, Term: s.Evidence.Term, Last: s.Evidence.Last}
+		out.Evidence = s.Evidence
 	}
 	return out
 }

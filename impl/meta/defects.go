@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/evidence"
 	"purgelab/model/op"
 )
 
@@ -58,7 +59,7 @@ func (s *State) defectBeginAgain(r *Request) {
 	if p == nil || p.Deleted || p.Incarnation != r.Incarnation+1 || p.Incarnation <= p.First {
 		return
 	}
-	if e.above(Evidence{Intact: true, Term: p.Source.Term, Last: p.Source.Last}) {
+	if e.Above(evidence.Evidence{Intact: true, Term: p.Source.Term, Last: p.Source.Last}) {
 		p.Source = Source{From: p.Source.From, Machine: r.Standing.Machine, Term: e.Term, Last: e.Last}
 	}
 }

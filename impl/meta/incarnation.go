@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/impl/evidence"
 	"purgelab/model/op"
 )
 
@@ -27,29 +28,13 @@ import (
 // Sealing a partition that could have continued loses nothing: the best log holds every
 // committed op, as the log of an election's winner does.
 
-// Evidence describes a machine's log of one partition incarnation: it ends at op Last of term
-// Term. If Intact is false, the machine has no usable log.
-type Evidence struct {
-	Intact bool      `cbor:"1,keyasint,omitempty"`
-	Term   uint64    `cbor:"2,keyasint,omitempty"`
-	Last   op.Number `cbor:"3,keyasint,omitempty"`
-}
-
-// above reports whether log e is more up to date than o.
-func (e Evidence) above(o Evidence) bool {
-	if e.Intact != o.Intact {
-		return e.Intact
-	}
-	return e.Term > o.Term || e.Term == o.Term && e.Last > o.Last
-}
-
 // Standing is a machine's report on the recovery status of its replica of a partition.
 type Standing struct {
 	Machine int  `cbor:"1,keyasint"`
 	Suspect bool `cbor:"2,keyasint,omitempty"`
 	// Sealed means that the replica has stopped for good, so that Evidence is final.
-	Sealed   bool     `cbor:"3,keyasint,omitempty"`
-	Evidence Evidence `cbor:"4,keyasint,omitempty"`
+	Sealed   bool              `cbor:"3,keyasint,omitempty"`
+	Evidence evidence.Evidence `cbor:"4,keyasint,omitempty"`
 	// Copied means that the log was copied from another replica, so it does not count towards a
 	// majority.
 	Copied bool `cbor:"5,keyasint,omitempty"`
@@ -67,7 +52,7 @@ func (x *Standing) above(y *Standing) bool {
 	if a.Intact && b.Intact && x.Of != y.Of {
 		return y.Of != 0 && (x.Of == 0 || x.Of > y.Of)
 	}
-	return a.above(b)
+	return a.Above(b)
 }
 
 // vouches reports whether the machine that sent report x has an intact log that it wrote itself,

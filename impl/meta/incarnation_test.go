@@ -6,11 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/evidence"
 	"purgelab/model/op"
 )
 
-func shows(term uint64, last op.Number) Evidence {
-	return Evidence{Intact: true, Term: term, Last: last}
+func shows(term uint64, last op.Number) evidence.Evidence {
+	return evidence.Evidence{Intact: true, Term: term, Last: last}
 }
 
 // stand submits a machine's report on the recovery status of its replica of partition 0.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/corrupt"
@@ -144,7 +145,7 @@ func (r *Replica) openChosenLog() (*datadir.Source, error) {
 		return nil, fmt.Errorf("base: incarnation %d has no directory", base.From)
 	}
 	dir := r.dir.Past(datadir.Past(base.Past[i]))
-	source, err := dir.OpenSource(datadir.Evidence{Intact: true, Term: base.Term, Last: base.Last})
+	source, err := dir.OpenSource(evidence.Evidence{Intact: true, Term: base.Term, Last: base.Last})
 	return source, publicError(err)
 }
 

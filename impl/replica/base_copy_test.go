@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -216,7 +217,7 @@ func TestSealed(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
 	c.append("a")
-	want := publicEvidence(datadir.EvidenceOf(c.replicas[0].jr))
+	want := datadir.LogOf(c.replicas[0].jr).Evidence(evidence.Readable)
 	for id := range c.replicas {
 		c.step(id+1, Input{Seal: true})
 		c.step(id+1, Input{Seal: true})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
@@ -174,7 +175,7 @@ func TestCopyIsNoReplica(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
 	c.append("a")
-	had := publicEvidence(datadir.EvidenceOf(c.replicas[0].jr))
+	had := datadir.LogOf(c.replicas[0].jr).Evidence(evidence.Readable)
 	c.step(1, Input{Seal: true})
 	fs := c.disks[0].FS()
 	require.NoError(t, fs.Mkdir("test", "p0-i2"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
@@ -447,5 +448,5 @@ func TestUnfinishedInstallIsNoIntactLog(t *testing.T) {
 	require.NoError(t, fs.Mkdir("test", "p0/h1/journal"))
 	found, err := c.replicas[small-1].dir.BestLog()
 	require.NoError(t, err)
-	require.False(t, found.Evidence.Intact)
+	require.NotEqual(t, evidence.Counts, found.Log.Worth())
 }

@@ -53,7 +53,7 @@ func TestDownloadNeedsNoTick(t *testing.T) {
 		} else {
 			require.Equal(t, x.jr.Last(), x.jr.State().Commit)
 		}
-		require.Equal(t, term, datadir.EvidenceOf(x.jr).Term)
+		require.Equal(t, term, datadir.LogOf(x.jr).Term)
 		if d.forBase() {
 			require.Equal(t, x.lineage.baseLast(), x.lineage.base.Last())
 			require.True(t, d.purpose != restoreBase || x.lineage.base.First() == baseFirst, "a kept log needs the old base log")

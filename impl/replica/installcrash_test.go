@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
@@ -230,8 +231,8 @@ func (l *life) judgeOther(name string, r *Replica) {
 		require.EqualValues(l.t, engine.Bootstrap, r.applied, name)
 		kept := r.dir.Member
 		moved := datadir.FromTransfer(kept.Kept)
-		require.Equal(l.t, moved, kept.Evidence.Last > l.of.was, "%s: %q holds op %d", name, kept.Kept, kept.Evidence.Last)
-		require.True(l.t, kept.Evidence.Intact, name)
+		require.Equal(l.t, moved, kept.KeptLog.Last > l.of.was, "%s: %q holds op %d", name, kept.Kept, kept.KeptLog.Last)
+		require.Equal(l.t, evidence.Counts, kept.KeptLog.Worth(), name)
 		require.True(l.t, moved || !l.committed && !l.switched, "%s: what is kept is from before the install", name)
 	}
 	l.lost, l.other = false, true

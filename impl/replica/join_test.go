@@ -1,13 +1,13 @@
 package replica
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/memberid"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/corrupt"
@@ -178,7 +178,7 @@ func TestDisks(t *testing.T) {
 		damage(c, c.disks[0].FS())
 		require.NoError(t, c.boot(1), name)
 		require.True(t, c.replicas[0].View().Joining, name)
-		require.Equal(t, Evidence{}, c.replicas[0].Standing().Evidence, name)
+		require.Equal(t, evidence.Evidence{}, c.replicas[0].Standing().Evidence, name)
 		c.reach("rejoined", c.rejoined)
 		require.Equal(t, "ok i1:g1:0 c", c.first(), name)
 	}
@@ -193,20 +193,6 @@ func TestDisks(t *testing.T) {
 	require.Contains(t, err.Error(), "expected 1/p0/r1/i1, found 1/p0/r2/i1")
 	c.cfg.Partition = 7
 	require.ErrorAs(t, c.boot(2), &foreign)
-}
-
-func TestEvidence(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
-	draw := func() Evidence {
-		return Evidence{Intact: r.IntN(2) == 0, Term: uint64(r.IntN(3)), Last: op.Number(r.IntN(3))}
-	}
-	for range 200 {
-		a, b := draw(), draw()
-		require.False(t, a.Above(b) && b.Above(a))
-	}
-	intact := Evidence{Intact: true, Term: 1, Last: 1}
-	require.True(t, intact.Above(Evidence{Term: 9, Last: 9}))
-	require.True(t, Evidence{Intact: true, Term: 2, Last: 5}.Above(Evidence{Intact: true, Term: 1, Last: 9}))
 }
 
 // A machine rejoins under one member ID, abandons it, and rejoins under a second. A delayed join

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/replica/internal/datadir"
 )
 
@@ -51,7 +52,7 @@ func TestRottenMemberRecord(t *testing.T) {
 			c.append("d")
 			acked := c.records()
 			require.NoError(t, c.replicas[id-1].jr.Sync())
-			last := publicEvidence(datadir.EvidenceOf(c.replicas[id-1].jr))
+			last := datadir.LogOf(c.replicas[id-1].jr).Evidence(evidence.Readable)
 			for i := range c.disks {
 				c.crash(i+1, true)
 			}
@@ -81,7 +82,7 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 			c, id := moved(t, name)
 			require.Equal(t, name, c.replicas[id-1].dir.Member.DataDir[:1])
 			acked := c.records()
-			last := publicEvidence(datadir.EvidenceOf(c.replicas[id-1].jr))
+			last := datadir.LogOf(c.replicas[id-1].jr).Evidence(evidence.Readable)
 			for i := range c.replicas {
 				c.step(i+1, Input{Seal: true})
 			}
@@ -119,7 +120,7 @@ func TestJournalBehindItsEngineNeverCounts(t *testing.T) {
 
 // emptyCopy is the recovery status of a rejoining member that is stopped for a new incarnation
 // before it has received any entry.
-var emptyCopy = Standing{Suspect: true, Sealed: true, Copied: true, Evidence: Evidence{Intact: true, Term: 1, Last: 1}}
+var emptyCopy = Standing{Suspect: true, Sealed: true, Copied: true, Evidence: evidence.Evidence{Intact: true, Term: 1, Last: 1}}
 
 // If a rejoining replica is stopped for a new incarnation (sealed), it reports the log that it had
 // under its previous member ID, provided that log is still complete.

@@ -27,7 +27,10 @@ func TestKeptLogOfAnOldMemberRecordIsACopy(t *testing.T) {
 	require.Equal(t, current, restart(false), "a record of the current version is believed")
 
 	fs, identity := c.disks[0].FS(), c.replicas[0].dir.Identity
-	version1 := codec.Encode(&c.replicas[0].dir.Member)
+	version2, _, err := record.Read(fs, "p0/member", identity)
+	require.NoError(t, err)
+	version1, found := codec.CutVersion2(version2)
+	require.True(t, found)
 	require.NoError(t, record.Write(fs, "test", "p0/member", identity, version1))
 	old := restart(false)
 	require.True(t, old.Copied)

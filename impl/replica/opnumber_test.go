@@ -8,7 +8,6 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/internal/raftlog"
-	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/impl/vfs/faultfs"
@@ -139,7 +138,7 @@ func TestRaftReportsOpNumbers(t *testing.T) {
 	require.Equal(t, op.Number(testShift+20), r.committed)
 	require.NoError(t, r.membershipChanged([]consensus.Changed{{Op: 21}}))
 	require.Equal(t, op.Number(testShift+21), r.group.ahead[0].Op)
-	r.group.joining, r.dir.Member.Evidence = true, datadir.Evidence{Intact: true, Last: 7}
+	r.group.joining, r.dir.Member.KeptLog = true, foundLog(1, 7)
 	require.Equal(t, op.Number(testShift+7), r.View().Kept)
 }
 

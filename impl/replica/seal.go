@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
@@ -12,26 +13,6 @@ import (
 // before that report, so the replica stays stopped after a restart, even if its machine's
 // metadata replica has not yet learned of the seal.
 
-// Evidence describes the log on a replica's disk: it holds every op up to Last, whose term
-// is Term. Intact is false if there is no usable log.
-type Evidence struct {
-	_      struct{} `cbor:",toarray"`
-	Intact bool
-	Term   uint64
-	Last   op.Number
-}
-
-// Above reports whether log e is more up to date than o, as Raft compares logs in an election.
-func (e Evidence) Above(o Evidence) bool { return e.stored().Above(o.stored()) }
-
-func (e Evidence) stored() datadir.Evidence {
-	return datadir.Evidence{Intact: e.Intact, Term: e.Term, Last: e.Last}
-}
-
-func publicEvidence(e datadir.Evidence) Evidence {
-	return Evidence{Intact: e.Intact, Term: e.Term, Last: e.Last}
-}
-
 // Standing is a replica's recovery status, which it reports to the metadata plane: whether it may
 // have lost acknowledged writes, and which log it holds.
 type Standing struct {
@@ -39,7 +20,7 @@ type Standing struct {
 	// true if the replica has stopped for good.
 	Suspect, Sealed bool
 	// Evidence describes the log that a new incarnation could inherit from this replica.
-	Evidence Evidence
+	Evidence evidence.Evidence
 	// Copied is true if that log was, or may have been, received after a data loss, or if it may
 	// lack acknowledged ops for another reason.
 	Copied bool
@@ -50,6 +31,11 @@ type Standing struct {
 	Baseless bool
 }
 
+// standingOf returns the part of a Standing that describes a log.
+func standingOf(h datadir.Holdings) Standing {
+	return Standing{Evidence: h.Log.Evidence(evidence.Readable), Copied: h.Log.Worth() == evidence.Readable, Of: h.Of}
+}
+
 // Standing returns the replica's current recovery status, for the metadata plane.
 func (r *Replica) Standing() Standing {
 	if r.sealed != nil {
@@ -57,14 +43,13 @@ func (r *Replica) Standing() Standing {
 		s.Suspect, s.Sealed = r.group.joining, true
 		return s
 	}
-	s := Standing{Suspect: r.group.joining, Evidence: publicEvidence(r.dir.Member.Evidence), Baseless: r.copy != nil && r.copy.baseless}
-	if r.dir.Member.KeepsCopy() {
-		s.Evidence.Intact, s.Copied = true, true
-	}
+	log := r.dir.Member.KeptLog
 	if !r.group.joining && r.jr != nil {
-		s.Evidence = publicEvidence(datadir.EvidenceOf(r.jr))
-		s.Evidence.Intact = s.Evidence.Intact && !r.lacksRemoval() && !r.stranded()
+		log = datadir.LogOf(r.jr)
+		log.LacksRemoval, log.Stranded = r.lacksRemoval(), r.stranded()
 	}
+	s := standingOf(datadir.Holdings{Log: log})
+	s.Suspect, s.Baseless = r.group.joining, r.copy != nil && r.copy.baseless
 	return s
 }
 
@@ -121,5 +106,5 @@ func (c *Config) survey(dir *datadir.Dir, loadErr error) (_ Standing, err error)
 		}
 		h, err = dir.SurveyWithPast(loadErr, past)
 	}
-	return Standing{Evidence: publicEvidence(h.Evidence), Copied: h.Copied, Of: h.Of}, err
+	return standingOf(h), err
 }

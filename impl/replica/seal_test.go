@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -30,7 +31,7 @@ func TestSealWaitsForTheSync(t *testing.T) {
 		require.NoError(t, err)
 		call := out.Sync
 		require.NotNil(t, call)
-		last := publicEvidence(datadir.EvidenceOf(r.jr))
+		last := datadir.LogOf(r.jr).Evidence(evidence.Readable)
 		_, err = r.Step(Input{Now: c.now, Seal: true})
 		require.NoError(t, err)
 		require.False(t, r.Standing().Sealed)
@@ -124,23 +125,27 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand
-	require.NoError(t, dir.Renounce(rng, datadir.Evidence{Intact: true, Term: 2, Last: 7}, "m1"))
+	require.NoError(t, dir.Renounce(rng, foundLog(2, 7), "m1"))
 	for _, step := range []struct {
-		shows   datadir.Evidence
+		shows   evidence.Log
 		dataDir string
 		kept    string
 	}{
-		{datadir.Evidence{Intact: true, Term: 1, Last: 9}, "m2", "m1"},
-		{datadir.Evidence{}, "m3", "m1"},
-		{datadir.Evidence{Intact: true, Term: 2, Last: 8}, "m4", "m4"},
-		{datadir.Evidence{Intact: true, Term: 2, Last: 8}, "m5", "m4"},
+		{foundLog(1, 9), "m2", "m1"},
+		{evidence.Log{}, "m3", "m1"},
+		{foundLog(2, 8), "m4", "m4"},
+		{foundLog(2, 8), "m5", "m4"},
 	} {
 		require.NoError(t, dir.Renounce(rng, step.shows, step.dataDir))
 		again := dir
 		require.NoError(t, again.Load())
 		require.Equal(t, step.kept, again.Member.Kept, step.dataDir)
 	}
-	require.Equal(t, datadir.Evidence{Intact: true, Term: 2, Last: 8}, dir.Member.Evidence)
+	require.Equal(t, foundLog(2, 8), dir.Member.KeptLog)
 	_, err := c.disks[0].FS().List("p0/" + dir.Member.DataDir)
 	require.NoError(t, err)
+}
+
+func foundLog(term uint64, last op.Number) evidence.Log {
+	return evidence.Log{Term: term, Last: last, Facts: evidence.Facts{Found: true}}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"purgelab/impl/consensus"
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/journal"
@@ -86,7 +87,7 @@ func (r *Replica) View() View {
 	v.Offers, _ = r.offers.lowest()
 	v.Staging, v.JournalFile = r.dir.Staging, r.jr.FirstFile()
 	v.Compacted = r.jr.First() > journal.Bootstrap+1
-	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {
+	if e := r.dir.Member.KeptLog; r.group.joining && e.Worth() == evidence.Counts {
 		v.Kept = r.lineage.opOf(e.Last)
 	}
 	v.Agreeing, v.Syncing = r.hasConsensusWork(), r.raft.stage == written && r.raft.batch.MustSync

@@ -228,7 +228,7 @@ func (a *admin) drawStanding(p *meta.Partition, machines int) *meta.Standing {
 	oneIn := func(n int) bool { return a.rand.IntN(n) == 0 }
 	x := &meta.Standing{Machine: 1 + a.rand.IntN(machines), Suspect: oneIn(2), Sealed: p.Sealed != oneIn(8), Copied: oneIn(5), Baseless: oneIn(12)}
 	if !oneIn(5) {
-		x.Evidence = meta.Evidence{Intact: true, Term: 1 + a.rand.Uint64N(3), Last: 1 + op.Number(a.rand.IntN(4))}
+		x.Evidence.Intact, x.Evidence.Term, x.Evidence.Last = true, 1+a.rand.Uint64N(3), 1+op.Number(a.rand.IntN(4))
 	}
 	if p.Incarnation > 1 && oneIn(3) {
 		x.Of = p.Incarnation - 1 - op.Incarnation(a.rand.IntN(min(2, int(p.Incarnation-1))))

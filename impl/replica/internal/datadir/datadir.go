@@ -22,7 +22,7 @@
 // or becomes a new member. A crash leaves either the old state or the new one.
 // Directories that the record does not name are removed later.
 //
-// When a partition loses its majority, inspect.go reports which log a directory
+// When a partition loses its majority, survey.go reports which log a directory
 // still holds, and source.go opens that log so that the next incarnation can copy it.
 package datadir
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/memberid"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/corrupt"
@@ -43,7 +44,7 @@ func format(t *testing.T, disk *crashfs.Disk, i op.Incarnation) *Dir {
 }
 
 // writeLog appends committed ops of term 2 to a journal, up to op last.
-func writeLog(t *testing.T, d *Dir, path string, last op.Number) Evidence {
+func writeLog(t *testing.T, d *Dir, path string, last op.Number) evidence.Log {
 	t.Helper()
 	jr, err := d.openJournal(path)
 	require.NoError(t, err)
@@ -52,7 +53,7 @@ func writeLog(t *testing.T, d *Dir, path string, last op.Number) Evidence {
 		require.NoError(t, jr.Sync())
 	}
 	defer jr.Close()
-	return EvidenceOf(jr)
+	return LogOf(jr)
 }
 
 // compact checkpoints one message per op up to op n, and drops those ops from the active journal.
@@ -111,7 +112,7 @@ func TestErrorClasses(t *testing.T) {
 func TestLoad(t *testing.T) {
 	d := format(t, crashfs.New(), 1)
 	writeLog(t, d, d.JournalPath(), 3)
-	require.NoError(t, d.Renounce(d.Rand, Evidence{}, Root))
+	require.NoError(t, d.Renounce(d.Rand, evidence.Log{}, Root))
 	want := d.Member
 	require.Equal(t, 2, memberid.Machine(want.ID))
 	require.NoError(t, errors.Join(d.Format(), d.Load()))
@@ -130,10 +131,10 @@ func TestLoneReplicaTrustsARecordOfVersion1(t *testing.T) {
 	d := format(t, crashfs.New(), 1)
 	d.Alone = true
 	log := writeLog(t, d, d.JournalPath(), 3)
-	require.NoError(t, errors.Join(d.Renounce(d.Rand, log, Root), d.writeRecord("test", d.memberFile(), &d.Member), d.Load()))
+	require.NoError(t, errors.Join(d.Renounce(d.Rand, log, Root), d.writeRecord("test", d.memberFile(), d.Member.record()), d.Load()))
 	found, err := d.Survey(nil)
 	require.NoError(t, err)
-	require.Equal(t, Holdings{Evidence: log}, found)
+	require.Equal(t, report{Evidence: log.Evidence(evidence.Readable)}, reportOf(found))
 }
 
 func TestRenounceKeepsTheMostUpToDateLog(t *testing.T) {
@@ -191,4 +192,19 @@ func TestCorruptSealCountsAsSet(t *testing.T) {
 	sealed, err := d.Sealed()
 	require.NoError(t, err)
 	require.True(t, sealed)
+}
+
+func foundLog(term uint64, last op.Number) evidence.Log {
+	return evidence.Log{Term: term, Last: last, Facts: evidence.Facts{Found: true}}
+}
+
+// report is what a replica tells the metadata plane of its Holdings.
+type report struct {
+	Evidence evidence.Evidence
+	Copied   bool
+	Of       op.Incarnation
+}
+
+func reportOf(h Holdings) report {
+	return report{h.Log.Evidence(evidence.Readable), h.Log.Worth() == evidence.Readable, h.Of}
 }

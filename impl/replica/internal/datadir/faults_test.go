@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/crashfs"
@@ -17,75 +18,75 @@ import (
 const firstSegment = "i1/gen-0/seg-00000000000000000000.log"
 
 // log5 is the log that each state begins with.
-var log5 = Evidence{Intact: true, Term: 2, Last: 5}
+var log5 = foundLog(2, 5)
 
 // states change a disk whose first incarnation has log5, compacted up to op 4. want is what a replica of the
 // second incarnation, which has no base yet, must then report to the metadata plane.
 var states = map[string]struct {
 	change func(*testing.T, *crashfs.Disk, *Dir) error
-	want   Holdings
+	want   report
 }{
-	"intact": {func(*testing.T, *crashfs.Disk, *Dir) error { return nil }, Holdings{Evidence: log5, Of: 1}},
+	"intact": {func(*testing.T, *crashfs.Disk, *Dir) error { return nil }, report{Evidence: log5.Evidence(evidence.Readable), Of: 1}},
 	"corrupt member record": {
 		func(_ *testing.T, disk *crashfs.Disk, d *Dir) error { return disk.Rot(d.memberFile(), 33, 1) },
-		Holdings{Evidence: log5, Of: 1, Copied: true},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1, Copied: true},
 	},
-	"missing member record": {func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.FS.Remove("test", d.memberFile()) }, Holdings{}},
-	"corrupt message":       {func(_ *testing.T, disk *crashfs.Disk, _ *Dir) error { return disk.Rot(firstSegment, 70, 1) }, Holdings{}},
+	"missing member record": {func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.FS.Remove("test", d.memberFile()) }, report{}},
+	"corrupt message":       {func(_ *testing.T, disk *crashfs.Disk, _ *Dir) error { return disk.Rot(firstSegment, 70, 1) }, report{}},
 	"kept log": {
 		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, log5, Root) },
-		Holdings{Evidence: log5, Of: 1},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1},
 	},
 	"kept log that has changed": {
 		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error {
-			return d.Renounce(d.Rand, Evidence{Intact: true, Term: 2, Last: 6}, Root)
+			return d.Renounce(d.Rand, foundLog(2, 6), Root)
 		},
-		Holdings{},
+		report{},
 	},
 	"kept log whose corruption was a wrong read": {
 		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error {
-			return errors.Join(d.FlagCorruption(), d.Renounce(d.Rand, Evidence{}, Root))
+			return errors.Join(d.FlagCorruption(), d.Renounce(d.Rand, evidence.Log{}, Root))
 		},
-		Holdings{Evidence: log5, Of: 1},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1},
 	},
 	"kept log that ends before its commit index": {
 		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
 			jr, err := d.openJournal(d.JournalPath())
 			require.NoError(t, err)
-			return errors.Join(jr.Append(&raftlog.State{Term: 2, Commit: 6}, nil), jr.Sync(), jr.Close(), d.FlagCorruption(), d.Renounce(d.Rand, Evidence{}, Root))
+			return errors.Join(jr.Append(&raftlog.State{Term: 2, Commit: 6}, nil), jr.Sync(), jr.Close(), d.FlagCorruption(), d.Renounce(d.Rand, evidence.Log{}, Root))
 		},
-		Holdings{Evidence: log5, Of: 1, Copied: true},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1, Copied: true},
 	},
 	"kept log that was given up for another reason": {
-		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, Evidence{}, Root) }, Holdings{},
+		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, evidence.Log{}, Root) }, report{},
 	},
 	"kept log of a member that was joining": {
 		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
-			require.NoError(t, d.Renounce(d.Rand, Evidence{}, Root))
+			require.NoError(t, d.Renounce(d.Rand, evidence.Log{}, Root))
 			return d.Renounce(d.Rand, writeLog(t, d, d.JournalPath(), 5), d.Member.DataDir)
 		},
-		Holdings{Evidence: log5, Of: 1, Copied: true},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1, Copied: true},
 	},
 	"kept log whose record is of version 1": {
 		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error {
-			return errors.Join(d.Renounce(d.Rand, log5, Root), d.writeRecord("test", d.memberFile(), &d.Member))
+			return errors.Join(d.Renounce(d.Rand, log5, Root), d.writeRecord("test", d.memberFile(), d.Member.record()))
 		},
-		Holdings{Evidence: log5, Of: 1, Copied: true},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1, Copied: true},
 	},
 	"kept log whose record was of version 1, after another rejoin": {
 		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
-			require.NoError(t, errors.Join(d.Renounce(d.Rand, log5, Root), d.writeRecord("test", d.memberFile(), &d.Member), d.Load()))
+			require.NoError(t, errors.Join(d.Renounce(d.Rand, log5, Root), d.writeRecord("test", d.memberFile(), d.Member.record()), d.Load()))
 			return d.Renounce(d.Rand, writeLog(t, d, d.JournalPath(), 3), d.Member.DataDir)
 		},
-		Holdings{Evidence: log5, Of: 1, Copied: true},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1, Copied: true},
 	},
 	"log of a member that is joining": {
 		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
-			err := d.Renounce(d.Rand, Evidence{}, Root)
+			err := d.Renounce(d.Rand, evidence.Log{}, Root)
 			writeLog(t, d, d.JournalPath(), 5)
 			return err
 		},
-		Holdings{Evidence: log5, Of: 1, Copied: true},
+		report{Evidence: log5.Evidence(evidence.Readable), Of: 1, Copied: true},
 	},
 }
 
@@ -109,12 +110,13 @@ func loaded(d *Dir, f func(*Dir) (string, error)) (string, error) {
 	return f(&was)
 }
 
-func survey(d *Dir) (Holdings, error) {
+func survey(d *Dir) (report, error) {
 	err := d.Load()
 	if IOError(err) != nil {
-		return Holdings{}, err
+		return report{}, err
 	}
-	return d.SurveyWithPast(err, []Past{{1, "i1"}})
+	h, err := d.SurveyWithPast(err, []Past{{1, "i1"}})
+	return reportOf(h), err
 }
 
 func describe(s *Source, err error) (string, error) {
@@ -138,10 +140,10 @@ func TestDiskErrorIsNoFinding(t *testing.T) {
 	queries := map[string]func(*Dir) (string, error){
 		"SurveyWithPast": func(d *Dir) (string, error) { h, err := survey(d); return fmt.Sprint(h), err },
 		"BestLog": func(d *Dir) (string, error) {
-			return loaded(d, func(d *Dir) (string, error) { l, err := d.BestLog(); return fmt.Sprint(l.Evidence, l.DataDir), err })
+			return loaded(d, func(d *Dir) (string, error) { l, err := d.BestLog(); return fmt.Sprint(l.Log, l.DataDir), err })
 		},
 		"OpenSource": func(d *Dir) (string, error) {
-			return loaded(d, func(d *Dir) (string, error) { return describe(d.OpenSource(log5)) })
+			return loaded(d, func(d *Dir) (string, error) { return describe(d.OpenSource(log5.Evidence(evidence.Readable))) })
 		},
 		"OpenKept": func(d *Dir) (string, error) {
 			return loaded(d, func(d *Dir) (string, error) { return describe(d.OpenKept(nil)) })
@@ -171,7 +173,7 @@ func TestDiskErrorIsNoFinding(t *testing.T) {
 // or the new one, and the directories that it names exist. After a success it is the new one.
 func TestSwitchIsAtomic(t *testing.T) {
 	for name, change := range map[string]func(*Dir) error{
-		"Renounce":   func(d *Dir) error { return d.Renounce(d.Rand, Evidence{Intact: true, Term: 3}, d.Member.DataDir) },
+		"Renounce":   func(d *Dir) error { return d.Renounce(d.Rand, foundLog(3, 0), d.Member.DataDir) },
 		"MarkJoined": (*Dir).MarkJoined,
 		"SwitchToStaged": func(d *Dir) (err error) {
 			d.Staging = "h1"

@@ -4,21 +4,18 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/record"
+	"purgelab/model/op"
 )
 
 // Member is the contents of the file "member". A member is an identity in the raft group. A replica
 // that cannot prove that it still holds every write that it acknowledged must not vote or
 // acknowledge under that identity again, so it gives the identity up and joins the group as a new
 // member with an empty log.
-//
-// A record that vouches for the log in Kept has version 2, unless the replica is Options.Alone. Releases up to 0.4.0
-// also set Evidence.Intact for an unfinished copy, and nothing on the disk tells their records from right ones. Load
-// therefore takes the log of a record of version 1 for a copy.
 type Member struct {
-	_ struct{} `cbor:",toarray"`
 	// ID is the Raft ID, which package memberid describes.
 	ID uint64
 	// DataDir is the name of the active data directory.
@@ -28,13 +25,41 @@ type Member struct {
 	Kept string
 	// Joining is true until this member is a voter.
 	Joining bool
-	// Evidence describes the log in Kept. If that log is readable but may lack what the machine has
-	// acknowledged, Term and Last are set and Intact is false.
-	Evidence Evidence
+	// KeptLog is the log in Kept, as it was when it was set aside.
+	KeptLog evidence.Log
 }
 
-// KeepsCopy reports whether the log in Kept was readable, but must not count towards a majority of intact logs.
-func (m *Member) KeepsCopy() bool { return !m.Evidence.Intact && m.Evidence.Term > 0 }
+// memberRecord is the stored form of a Member. A kept log that is only readable has Term and Last, but not Counts.
+//
+// A record with Counts has version 2, unless the replica is Options.Alone. Releases up to 0.4.0 also set it for an
+// unfinished copy, and nothing on the disk tells their records from right ones.
+type memberRecord struct {
+	_             struct{} `cbor:",toarray"`
+	ID            uint64
+	DataDir, Kept string
+	Joining       bool
+	KeptLog       struct {
+		_      struct{} `cbor:",toarray"`
+		Counts bool
+		Term   uint64
+		Last   op.Number
+	}
+}
+
+func (m *Member) record() *memberRecord {
+	r := &memberRecord{ID: m.ID, DataDir: m.DataDir, Kept: m.Kept, Joining: m.Joining}
+	r.KeptLog.Counts, r.KeptLog.Term, r.KeptLog.Last = m.KeptLog.Worth() == evidence.Counts, m.KeptLog.Term, m.KeptLog.Last
+	return r
+}
+
+func (r *memberRecord) member(alone, version2 bool) Member {
+	m := Member{ID: r.ID, DataDir: r.DataDir, Kept: r.Kept, Joining: r.Joining}
+	if k := r.KeptLog; k.Counts || k.Term > 0 {
+		facts := evidence.Facts{Found: true, Alone: alone, Doubted: !k.Counts, OldRecord: k.Counts && !version2}
+		m.KeptLog = evidence.Log{Term: k.Term, Last: k.Last, Facts: facts}
+	}
+	return m
+}
 
 // LostError means that the file that stores the replica's Raft ID is missing, so the disk was
 // replaced or wiped.
@@ -48,12 +73,10 @@ func (d *Dir) memberFile() string { return d.Path + "/member" }
 
 func (d *Dir) firstMember() Member { return Member{ID: uint64(d.Identity.Replica), DataDir: Root} }
 
-// vouches reports whether the member record says that the log in Kept counts towards a majority of several machines.
-func (d *Dir) vouches() bool { return d.Member.Evidence.Intact && !d.Alone }
-
 func (d *Dir) writeMember() error {
-	value := codec.Encode(&d.Member)
-	if d.vouches() {
+	stored := d.Member.record()
+	value := codec.Encode(stored)
+	if stored.KeptLog.Counts && !d.Alone {
 		value = append([]byte(codec.Version2), value...)
 	}
 	return record.Write(d.FS, memberLabel, d.memberFile(), d.Identity, value)
@@ -65,10 +88,9 @@ func (d *Dir) readMember() (record.Answer, error) {
 		return answer, err
 	}
 	value, version2 := codec.CutVersion2(value)
-	answer, err = decodeRecord(d.memberFile(), value, &d.Member)
-	if d.vouches() && !version2 {
-		d.Member.Evidence.Intact = false
-	}
+	stored := d.Member.record()
+	answer, err = decodeRecord(d.memberFile(), value, stored)
+	d.Member = stored.member(d.Alone, version2)
 	return answer, err
 }
 
@@ -123,22 +145,20 @@ func (d *Dir) CheckOwner() error {
 // Renounce gives a replica that may have lost data a new Raft ID and an empty data directory, with
 // which it must rejoin the group.
 //
-// The last two arguments say where the replica's existing log ends and which directory holds it.
+// The last two arguments describe the replica's existing log, and say which directory holds it.
 // That directory is kept, in case a new incarnation needs the log. If an earlier call kept a log
 // that is at least as up to date, that one is kept instead.
-func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
+func (d *Dir) Renounce(rng *rand.Rand, log evidence.Log, old string) error {
 	was := d.Member
-	if was.Joining && !was.Evidence.Intact {
-		e.Intact = false // the machine has lost its own log, and this one is an unfinished copy
-	}
-	if e == (Evidence{}) {
+	log.Received = was.Joining && was.KeptLog.Worth() != evidence.Counts
+	if !log.Found {
 		if err := d.proveJournal(old); err != nil {
 			return err
 		}
 	}
-	next := Member{Joining: true, Kept: old, Evidence: e}
-	if was.Kept != "" && !e.Above(was.Evidence) {
-		next.Kept, next.Evidence = was.Kept, was.Evidence
+	next := Member{Joining: true, Kept: old, KeptLog: log}
+	if was.Kept != "" && !log.Evidence(evidence.Counts).Above(was.KeptLog.Evidence(evidence.Counts)) {
+		next.Kept, next.KeptLog = was.Kept, was.KeptLog
 	}
 	for next.ID = was.ID; next.ID == was.ID; {
 		next.ID = memberid.Draw(rng, int(d.Identity.Replica))
@@ -160,7 +180,7 @@ func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 // MarkJoined records that this replica has rejoined the group as a voter, and removes the files
 // that it kept under its earlier member IDs.
 func (d *Dir) MarkJoined() error {
-	d.Member.Joining, d.Member.Kept, d.Member.Evidence = false, "", Evidence{}
+	d.Member.Joining, d.Member.Kept, d.Member.KeptLog = false, "", evidence.Log{}
 	if err := d.writeMember(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"purgelab/impl/evidence"
 	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
@@ -22,32 +23,31 @@ func (d *Dir) proveJournal(name string) error {
 //
 // If the reason was corruption, the old data is checked again, because the fault may have been
 // temporary, such as a database outage. Data that passes the startup checks holds everything that
-// the replica acknowledged. If only the log is readable, the result has the flag Copied. A new
-// incarnation may start from such a log, but cannot count it towards its majority of intact logs.
-func (d *Dir) surveyKept() (Holdings, error) {
-	name := d.Member.Kept
+// the replica acknowledged.
+func (d *Dir) surveyKept() (evidence.Log, error) {
+	name, recorded := d.Member.Kept, d.Member.KeptLog
 	found, err := d.inspect(name)
 	switch {
-	case err != nil || !found.Intact:
-		return Holdings{}, err
-	case found == d.Member.Evidence:
-		return Holdings{Evidence: found}, nil
-	case d.Member.Evidence.Intact: // the log has changed since the member was renounced
-		return Holdings{}, nil
-	case d.Member.KeepsCopy():
-		return Holdings{Evidence: found, Copied: true}, nil
+	case err != nil || !found.Found:
+		return found, err
+	case recorded.Worth() == evidence.Counts && (found.Term != recorded.Term || found.Last != recorded.Last):
+		return evidence.Log{Facts: evidence.Facts{Changed: true}}, nil
+	case recorded.Found:
+		found.Facts = recorded.Facts
+		return found, nil
 	}
 	if _, answer, err := record.Read(d.FS, d.corruptionFlag(name), d.Identity); answer != record.Value {
-		return Holdings{}, IOError(err)
+		return evidence.Log{Facts: evidence.Facts{Unexplained: true}}, IOError(err)
 	}
 	whole, err := d.isWhole(name, found)
-	return Holdings{Evidence: found, Copied: !whole}, IOError(err)
+	found.Incomplete = !whole
+	return found, IOError(err)
 }
 
 // isWhole reports whether the given data directory has lost nothing. Every message must be intact,
 // and the journal must not end before the saved commit index or before the last op in the storage
 // engine. The argument e gives the journal's last index and term.
-func (d *Dir) isWhole(name string, e Evidence) (bool, error) {
+func (d *Dir) isWhole(name string, e evidence.Log) (bool, error) {
 	spans, _, err := d.ReadBase()
 	if err != nil {
 		return false, err

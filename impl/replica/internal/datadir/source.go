@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/engine"
@@ -30,7 +31,7 @@ type Source struct {
 // OpenSource opens an ended incarnation's log in d, so that the next incarnation can copy it. The
 // argument gives the last op and term of the log that the metadata plane chose. OpenSource fails if
 // no log in d matches.
-func (d *Dir) OpenSource(want Evidence) (*Source, error) {
+func (d *Dir) OpenSource(want evidence.Evidence) (*Source, error) {
 	var candidates []string
 	switch err := d.Load(); {
 	case err == nil:
@@ -50,7 +51,7 @@ func (d *Dir) OpenSource(want Evidence) (*Source, error) {
 		if err != nil {
 			return nil, err
 		}
-		if found != want {
+		if found.Evidence(evidence.Readable) != want {
 			continue
 		}
 		s := &Source{}
@@ -97,7 +98,7 @@ func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	if name == "" {
 		return nil, nil
 	}
-	if found, err := d.inspect(name); err != nil || !found.Intact {
+	if found, err := d.inspect(name); err != nil || !found.Found {
 		return nil, err
 	}
 	s := &Source{Spans: slices.Clone(spans), shift: Shift(spans)}

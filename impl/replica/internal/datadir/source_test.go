@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/journal"
@@ -52,8 +53,8 @@ func (l layout) first() op.Number {
 
 func (l layout) spans() []Span { return []Span{{Incarnation: 1, Last: l.baseLast, Agreed: 1}} }
 
-func (l layout) evidence() Evidence {
-	return Evidence{Intact: true, Term: uint64(l.last), Last: l.last - l.baseLast + 1}
+func (l layout) log() evidence.Log {
+	return foundLog(uint64(l.last), l.last-l.baseLast+1)
 }
 
 func (l layout) write(t *testing.T) *crashfs.Disk {
@@ -93,8 +94,8 @@ func TestSourceOfALaterIncarnation(t *testing.T) {
 		d := dirOn(l.write(t).FS(), 2)
 		found, err := d.inspect(Root)
 		require.NoError(t, err)
-		require.Equal(t, l.checkpoint >= l.first()-1, found.Intact, "%+v", l)
-		if !found.Intact {
+		require.Equal(t, l.checkpoint >= l.first()-1, found.Found, "%+v", l)
+		if !found.Found {
 			continue
 		}
 		whole, err := d.isWhole(Root, found)
@@ -104,7 +105,7 @@ func TestSourceOfALaterIncarnation(t *testing.T) {
 			continue
 		}
 
-		s, err := d.OpenSource(l.evidence())
+		s, err := d.OpenSource(l.log().Evidence(evidence.Readable))
 		require.NoError(t, err, "%+v", l)
 		own := Span{Incarnation: 2, Last: l.last, Agreed: min(l.commit, l.last)}
 		require.Equal(t, l.first() > journal.Bootstrap+1, s.Snapshot != nil, "%+v", l)
@@ -152,7 +153,7 @@ func TestAbsentKeptDirectoryIsNotRead(t *testing.T) {
 	s, err := d.OpenKept(nil)
 	require.NoError(t, err)
 	require.Nil(t, s)
-	_, err = d.OpenSource(Evidence{Intact: true, Term: 9})
+	_, err = d.OpenSource(evidence.Evidence{Intact: true, Term: 9})
 	require.ErrorContains(t, err, "has no log")
 }
 
@@ -163,14 +164,14 @@ func TestCompleteLogNeedsNoCheckpoint(t *testing.T) {
 		require.NoError(t, disk.Rot("i2/gen-0/checkpoint", 40, 1))
 		found, err := dirOn(disk.FS(), 2).inspect(Root)
 		require.NoError(t, err)
-		require.Equal(t, intact, found.Intact)
+		require.Equal(t, intact, found.Found)
 	}
 }
 
 // A base log in the directory of a first incarnation would make it look as if it had never started.
 func TestSourceOfAFirstIncarnationCreatesNoBase(t *testing.T) {
 	d := dirOn(diskIn(t, "intact").FS(), 1)
-	_, err := describe(d.OpenSource(log5))
+	_, err := describe(d.OpenSource(log5.Evidence(evidence.Readable)))
 	require.NoError(t, err)
 	require.NotContains(t, list(t, d), "base-log/")
 }
@@ -178,7 +179,7 @@ func TestSourceOfAFirstIncarnationCreatesNoBase(t *testing.T) {
 // A journal whose saved term is below that of its last entry has lost a write.
 func TestJournalWithAStaleTermIsNotWhole(t *testing.T) {
 	d := dirOn(diskIn(t, "intact").FS(), 1)
-	whole, err := d.isWhole(Root, Evidence{Intact: true, Term: log5.Term + 1, Last: log5.Last})
+	whole, err := d.isWhole(Root, foundLog(log5.Term+1, log5.Last))
 	require.NoError(t, err)
 	require.False(t, whole)
 }
@@ -192,8 +193,8 @@ func TestReadErrorsInALaterIncarnation(t *testing.T) {
 		disk := l.write(t)
 		for name, query := range map[string]func(*Dir) (any, error){
 			"inspect":    func(d *Dir) (any, error) { return d.inspect(Root) },
-			"isWhole":    func(d *Dir) (any, error) { return d.isWhole(Root, l.evidence()) },
-			"OpenSource": func(d *Dir) (any, error) { return describe(d.OpenSource(l.evidence())) },
+			"isWhole":    func(d *Dir) (any, error) { return d.isWhole(Root, l.log()) },
+			"OpenSource": func(d *Dir) (any, error) { return describe(d.OpenSource(l.log().Evidence(evidence.Readable))) },
 			"OpenKept":   func(d *Dir) (any, error) { d.Member.Kept = Root; return describe(d.OpenKept(l.spans())) },
 		} {
 			want := fmt.Sprint(query(dirOn(disk.Clone().FS(), 2)))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/storage/record"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/crashfs"
@@ -116,7 +117,7 @@ func TestLeftoversOfARejoin(t *testing.T) {
 	}
 	writeLog(t, d, d.JournalPath(), 3)
 	require.False(t, leftovers())
-	require.NoError(t, d.Renounce(d.Rand, Evidence{}, ""))
+	require.NoError(t, d.Renounce(d.Rand, evidence.Log{}, ""))
 	require.False(t, leftovers())
 	d.Member.Joining = false
 	require.True(t, leftovers())
