@@ -23,7 +23,7 @@ func TestPositionsBeyondWhatWasAgreed(t *testing.T) {
 		require.Equal(t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, At: op.Position{Incarnation: 1}}).Code)
 	}
 	c.append("b")
-	require.NoError(t, c.replicas[0].jr.Sync())
+	require.NoError(t, c.replicas[0].member().ops.jr.Sync())
 	require.Equal(t, "ok i1:g0:1 b", at(1, 1))
 	c.powerLoss()
 	c.begin()

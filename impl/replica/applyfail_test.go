@@ -45,15 +45,15 @@ func TestEveryKindOfOpIsRetried(t *testing.T) {
 		c := newCluster(t, 1, 0)
 		r := c.replicas[0]
 		if failing {
-			r.eng = &failingOnce{Engine: r.eng}
+			r.member().eng = &failingOnce{Engine: r.member().eng}
 		}
 		c.elect()
 		registered := c.replies(op.Request{Kind: op.Register})
 		write := op.Request{Kind: op.Append, Session: registered[0].Session, Sequence: 1, Payloads: []op.Payload{"a"}}
 		replies := c.replies(write, write, op.Request{Kind: op.Purge, Intent: 1, Expected: &op.Position{Incarnation: 1, Offset: 7}})
-		c.reach("the last op", func() bool { return r.eng.Facts().Applied == r.lastOp() })
-		require.EqualValues(t, 1, r.eng.Facts().End)
-		require.EqualValues(t, 1, r.eng.Facts().Settled)
+		c.reach("the last op", func() bool { return r.member().eng.Facts().Applied == r.member().ops.last() })
+		require.EqualValues(t, 1, r.member().eng.Facts().End)
+		require.EqualValues(t, 1, r.member().eng.Facts().Settled)
 		for i := range replies {
 			replies[i].Timestamp = 0 // the retries take time
 		}
@@ -67,15 +67,15 @@ func TestOpThatAPurgeHasOvertakenIsRetried(t *testing.T) {
 	c.elect()
 	r := c.replicas[0]
 	token := c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{"a"}})
-	for r.committed == r.applied {
+	for r.member().ops.committed == r.member().ops.applied {
 		c.step(1, Input{Work: true, Job: Agree})
 	}
 	c.step(1, Input{Intents: []Intent{{Generation: 1}}})
-	failing := &failingOnce{Engine: r.eng}
-	r.eng = failing
+	failing := &failingOnce{Engine: r.member().eng}
+	r.member().eng = failing
 	c.reach("the reply", func() bool { _, ok := c.answers[token]; return ok })
 	require.Equal(t, op.OK, c.answers[token].Code)
-	require.Equal(t, r.applied, failing.failed)
+	require.Equal(t, r.member().ops.applied, failing.failed)
 	require.Equal(t, 1, c.count(1, observe.Filtered, ""))
 }
 
@@ -100,7 +100,7 @@ func TestDroppedMembershipChange(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
 	r := c.replicas[c.leader()-1]
-	require.NoError(t, r.node.Propose(make([]byte, 4<<20))) // all that may be uncommitted
-	r.admitMember(1<<8 | uint64(c.leader()%3+1))
-	require.Zero(t, r.group.changeTicks)
+	require.NoError(t, r.member().raft.Propose(make([]byte, 4<<20))) // all that may be uncommitted
+	r.member().group.admit(1<<8 | uint64(c.leader()%3+1))
+	require.Zero(t, r.member().group.changeTicks)
 }

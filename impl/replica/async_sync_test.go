@@ -84,7 +84,7 @@ func (b *beside) step(crashes bool) {
 		b.now += 10
 		b.input(id, Input{Tick: true})
 	case k < 50:
-		if r := b.replicas[id-1]; r != nil && r.hasWork() {
+		if r := b.replicas[id-1]; r != nil && r.mode.hasWork() {
 			b.input(id, Input{Work: true})
 		}
 	case k < 65:
@@ -107,7 +107,7 @@ func (b *beside) rest() {
 	for range 100_000 {
 		busy := false
 		for id := 1; id <= len(b.replicas); id++ {
-			for b.replicas[id-1].hasWork() || b.syncs[id-1] != nil {
+			for b.replicas[id-1].mode.hasWork() || b.syncs[id-1] != nil {
 				b.input(id, Input{Work: true})
 				b.endSync(id)
 				busy = true
@@ -196,14 +196,14 @@ func TestCampaignDuringFsync(t *testing.T) {
 		for range 1500 {
 			b.step(false)
 			for i, r := range b.replicas {
-				if es := r.raft.batch.Committed; r.raft.leading || len(es) == 0 || r.committed < es[0].Op {
+				if es := r.member().raft.batch.Committed; r.member().raft.leading || len(es) == 0 || r.member().ops.committed < es[0].Op {
 					continue
 				}
 				for range 2 * r.cfg.ElectionTicks {
 					b.input(i+1, Input{Work: true})
 					b.input(i+1, Input{Tick: true})
 				}
-				if r.upkeep.durable >= r.raft.batch.Committed[0].Op {
+				if r.member().upkeep.durable >= r.member().raft.batch.Committed[0].Op {
 					campaigns++
 				}
 				b.rest()

@@ -61,7 +61,7 @@ func TestBaseIsCompacted(t *testing.T) {
 				require.LessOrEqual(t, all, int64(2000), "incarnation %d", i+2)
 				c.crash(id+1, false)
 				require.NoError(t, c.boot(id+1))
-				b := c.replicas[id].lineage.base
+				b := c.replicas[id].member().ops.base
 				require.Equal(t, b.Last()+1, b.First())
 			}
 			c.elect()
@@ -102,7 +102,7 @@ func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 					c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{"m"}})
 				}
 				r := c.replicas[0]
-				return r != nil && r.copy == nil && r.lineage.base.First() > r.lineage.base.Last() && !r.baseReclaimable()
+				return r != nil && r.copier() == nil && r.member().ops.base.First() > r.member().ops.base.Last() && !r.member().ops.base.Reclaimable()
 			})
 			c.disks[0].Arm(nil)
 			if *label == "" {
@@ -112,7 +112,7 @@ func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 			seen[*label]++
 			c.crash(1, power)
 			require.NoError(t, c.boot(1))
-			if c.replicas[0].group.joining { // it has lost its memory once more
+			if c.replicas[0].directory().Member.Joining { // it has lost its memory once more
 				require.NotZero(t, c.begin())
 			}
 			c.elect()
@@ -146,7 +146,7 @@ func TestKeptLogKeepsItsBase(t *testing.T) {
 	for range 2 {
 		c.crash(id, true)
 		require.NoError(t, c.boot(id))
-		require.NotEmpty(t, c.replicas[id-1].dir.Member.Kept)
+		require.NotEmpty(t, c.replicas[id-1].directory().Member.Kept)
 		before := c.count(id, observe.Checkpoint, "")
 		for range 100 {
 			c.now += 10
@@ -174,14 +174,14 @@ func TestBaseSnapshotIsRenewedAfterCompaction(t *testing.T) {
 	var r *Replica
 	c.reach("a base somewhere", func() bool {
 		for _, x := range c.replicas {
-			if x != nil && x.running() && x.lineage.base != nil {
+			if x != nil && x.running() && x.member().ops.base != nil {
 				r = x
 			}
 		}
 		return r != nil
 	})
 	offered := func() op.Number {
-		out, err := r.Step(Input{Now: r.now, Message: &Message{
+		out, err := r.Step(Input{Now: r.out.now, Message: &Message{
 			From: r.cfg.ID%3 + 1, Incarnation: r.cfg.Incarnation, Member: 1 << 40,
 			Base: &BasePart{}, Transfer: &transfer.Message{Request: &transfer.Request{}},
 		}})
@@ -189,10 +189,10 @@ func TestBaseSnapshotIsRenewedAfterCompaction(t *testing.T) {
 		require.Len(t, out.Messages, 1)
 		return out.Messages[0].Transfer.Offer.Point.Applied
 	}
-	require.Less(t, offered(), r.lineage.baseLast())
+	require.Less(t, offered(), r.member().ops.baseLast())
 	c.reach("a base everywhere", c.copied)
 	c.elect()
 	c.history(8, 0)
-	c.reach("the base is compacted", func() bool { return r.lineage.base.First() > r.lineage.baseLast() })
-	require.GreaterOrEqual(t, offered(), r.lineage.baseLast())
+	c.reach("the base is compacted", func() bool { return r.member().ops.base.First() > r.member().ops.baseLast() })
+	require.GreaterOrEqual(t, offered(), r.member().ops.baseLast())
 }

@@ -177,7 +177,7 @@ func TestCrashAtEveryCallOfACopy(t *testing.T) {
 				c.purge(3)
 				c.append("x", "y")
 				for id := range c.disks { // without losing anything
-					require.NoError(t, c.replicas[id].jr.Sync())
+					require.NoError(t, c.replicas[id].member().ops.jr.Sync())
 				}
 				c.powerLoss()
 				require.Equal(t, 1, c.begin())
@@ -217,7 +217,7 @@ func TestSealed(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
 	c.append("a")
-	want := datadir.LogOf(c.replicas[0].jr).Evidence(evidence.Readable)
+	want := datadir.LogOf(c.replicas[0].member().ops.jr).Evidence(evidence.Readable)
 	for id := range c.replicas {
 		c.step(id+1, Input{Seal: true})
 		c.step(id+1, Input{Seal: true})

@@ -26,17 +26,17 @@ func TestRottenPartOfABase(t *testing.T) {
 				}
 				acked := c.records()
 				for _, r := range c.replicas {
-					require.NoError(t, r.jr.Sync())
+					require.NoError(t, r.member().ops.jr.Sync())
 				}
 				c.powerLoss()
 				id := c.begin()
 				if !chosen {
-					for c.replicas[id-1].copy != nil {
+					for c.replicas[id-1].copier() != nil {
 						c.step(id, Input{Work: true})
 					}
 					id = id%3 + 1
 				}
-				log := c.replicas[id-1].copy.log
+				log := c.replicas[id-1].copier().jr
 				files := func() []string {
 					names, err := c.disks[id-1].FS().List("p0-i2/base-log")
 					require.NoError(t, err)
@@ -102,7 +102,7 @@ func TestBaseThatEndsEarlyIsCopiedAgain(t *testing.T) {
 	require.True(t, x.View().Copying)
 	x.copyAll()
 	require.NoError(t, x.err)
-	require.Equal(t, x.View().Base, x.lineage.base.Last())
+	require.Equal(t, x.View().Base, x.member().ops.base.Last())
 }
 
 // A lone replica copies a corrupt base again if the previous incarnation's directory still exists. Otherwise it has
@@ -115,7 +115,7 @@ func TestLoneReplicaWithACorruptBase(t *testing.T) {
 			c.append("a")
 		}
 		acked, previous := c.records(), c.cfg.Dir
-		require.NoError(t, c.replicas[0].jr.Sync())
+		require.NoError(t, c.replicas[0].member().ops.jr.Sync())
 		c.powerLoss()
 		c.begin()
 		c.reach("a base", c.copied)

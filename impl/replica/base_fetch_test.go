@@ -69,7 +69,7 @@ func TestDiskErrorStopsACopy(t *testing.T) {
 					require.NoError(t, x.err)
 					require.True(t, x.running())
 					require.Equal(t, local, len(did) == 0, did)
-					require.Equal(t, compact.On(), x.cause.baseSnapshot)
+					require.Equal(t, compact.On(), x.member().cause.baseSnapshot)
 				} else if !needsNoAnswer(failed, x.disk.Calls()) {
 					require.ErrorIs(t, x.err, faultfs.ErrInjected, failed)
 					x.requireNoLeak(failed)
@@ -92,7 +92,7 @@ func TestCopyClosesItsSource(t *testing.T) {
 func TestLocalCopyWaitsForTheStore(t *testing.T) {
 	d := newBaseDonor(t, true, Compaction{Ops: 2}, &memstore.Store{}, slices.Repeat([]string{strings.Repeat(".", 950<<10)}, 10)...)
 	x := d.open(func(*receiver) {})
-	for x.hasWork() {
+	for x.mode.hasWork() {
 		x.input(Input{Work: true})
 	}
 	require.Positive(t, x.pull().Left())
@@ -116,11 +116,11 @@ func TestBaseIsCopiedInParts(t *testing.T) {
 	}
 
 	// The copy is complete, and only disk work may end it.
-	last.Base = &BasePart{From: x.copy.log.Last() + 1, First: 99, Segments: last.Base.Segments}
+	last.Base = &BasePart{From: x.copier().jr.Last() + 1, First: 99, Segments: last.Base.Segments}
 	require.Empty(t, x.deliver(last))
 	_, did := x.ticksUntil()
 	require.Empty(t, did)
-	require.Equal(t, x.copy.spans[0].Last, x.View().BaseCopied)
+	require.Equal(t, x.copier().spans[0].Last, x.View().BaseCopied)
 	x.work()
 	require.True(t, x.running())
 }
@@ -146,20 +146,20 @@ func TestCopyRestartsAfterACompaction(t *testing.T) {
 	d := newBaseDonor(t, false, Compaction{Ops: 2}, nil)
 	for _, fails := range []bool{false, true} {
 		x := d.open(func(*receiver) {})
-		require.NoError(t, x.copy.log.Append(nil, []raftlog.Entry{{Op: 2, Term: 1}}))
+		require.NoError(t, x.copier().jr.Append(nil, []raftlog.Entry{{Op: 2, Term: 1}}))
 		x.input(Input{Tick: true})
 		if fails {
 			x.faults.Add(faultfs.Rule{Action: faultfs.FailBefore, Op: "remove", Nth: 1, Times: 1})
 		}
-		x.copy.pullFrom = d.from
+		x.copier().pullFrom = d.from
 		require.Empty(t, x.deliver(x.answers()...))
-		require.Zero(t, x.copy.pullFrom)
+		require.Zero(t, x.copier().pullFrom)
 		if fails {
 			require.ErrorIs(t, x.err, faultfs.ErrInjected)
 			continue
 		}
 		require.Equal(t, journal.Bootstrap, x.View().BaseCopied)
-		x.copy.turn, x.copy.delay = 0, 0
+		x.copier().turn, x.copier().delay = 0, 0
 		x.copyAll()
 		require.True(t, x.installed(), x.err)
 		x.requireNoLeak()
@@ -174,7 +174,7 @@ func TestLateBasePartIsIgnored(t *testing.T) {
 		if p == copyBase {
 			x.deliver(late)
 		}
-		next, _ := x.copy.missing()
+		next, _ := x.copier().missing()
 		late.Transfer, late.Base = nil, &BasePart{From: next, Segments: []wireSpan{{Last: 99}}, Entries: []raftlog.Entry{{Op: next, Term: 9}}}
 		require.Empty(t, x.deliver(late))
 		require.Equal(t, next-1, x.View().BaseCopied)
@@ -185,7 +185,7 @@ func TestLateBasePartIsIgnored(t *testing.T) {
 func TestLateOfferOfTheBaseIsIgnored(t *testing.T) {
 	x := newDonor(t, copyBase, nil).newReceiver()
 	offer := x.answers()[0]
-	require.NoError(t, x.copy.log.Append(nil, []raftlog.Entry{{Op: 2, Term: 1}}))
+	require.NoError(t, x.copier().jr.Append(nil, []raftlog.Entry{{Op: 2, Term: 1}}))
 	require.Empty(t, x.deliver(offer))
 	require.Nil(t, x.pull())
 }
@@ -197,8 +197,9 @@ func TestOrderOfPeers(t *testing.T) {
 		snapshotOnly bool
 		want         []int
 	}{{2, false, []int{1, 1, 3, 1}}, {1, false, []int{2, 3, 2, 3}}, {2, true, []int{1, 3, 1, 3}}} {
-		r := &Replica{cfg: Config{ID: x.id, Members: []int{1, 2, 3}, Base: &Base{Machine: 1}}, copy: &baseCopy{snapshotOnly: x.snapshotOnly}}
-		require.Equal(t, x.want, []int{r.nextPeer(), r.nextPeer(), r.nextPeer(), r.nextPeer()})
+		c := &baseCopy{snapshotOnly: x.snapshotOnly}
+		c.process = &process{cfg: Config{ID: x.id, Members: []int{1, 2, 3}, Base: &Base{Machine: 1}}}
+		require.Equal(t, x.want, []int{c.nextPeer(), c.nextPeer(), c.nextPeer(), c.nextPeer()})
 	}
 }
 
@@ -210,10 +211,10 @@ func TestUnansweredRequestsForTheBase(t *testing.T) {
 	}
 	require.False(t, x.Standing().Baseless)
 
-	answer, turn := x.answers()[0], x.copy.turn
+	answer, turn := x.answers()[0], x.copier().turn
 	answer.Base.Entries = nil
 	x.deliver(answer)
-	require.Equal(t, turn+1, x.copy.turn)
+	require.Equal(t, turn+1, x.copier().turn)
 }
 
 func TestSourceOfTheBase(t *testing.T) {
@@ -244,8 +245,8 @@ func TestRestoringASnapshotLeavesTheBaseAlone(t *testing.T) {
 
 	x = d.newReceiver()
 	require.NoError(t, x.disk.Rot(d.cfg.Dir+"/base-log/start", 33, 1))
-	require.ErrorIs(t, x.openBaseLog(), corrupt.ErrCorrupt)
-	sufficient, err := x.dir.CheckBase()
+	require.ErrorIs(t, x.copier().openBaseLog(), corrupt.ErrCorrupt)
+	sufficient, err := x.directory().CheckBase()
 	require.NoError(t, err)
 	require.False(t, sufficient)
 	require.NotRegexp(t, "base", x.list(""))

@@ -39,7 +39,7 @@ func TestLostBase(t *testing.T) {
 		"disk replaced": (*cluster).replace,
 		"disk replaced, had its base": func(c *cluster, id int) {
 			for range 1000 {
-				if c.replicas[id-1].copy != nil {
+				if c.replicas[id-1].copier() != nil {
 					c.step(id, Input{Work: true})
 				}
 			}
@@ -77,7 +77,7 @@ func TestLostBase(t *testing.T) {
 				c.history(20, 3)
 				acked := c.records()
 				for _, r := range c.replicas {
-					require.NoError(t, r.jr.Sync())
+					require.NoError(t, r.member().ops.jr.Sync())
 				}
 				c.powerLoss()
 				lost := map[int]bool{}
@@ -140,7 +140,7 @@ func TestLostBaseThatWasCopied(t *testing.T) {
 		}
 		acked := c.records()
 		for _, r := range c.replicas {
-			require.NoError(t, r.jr.Sync())
+			require.NoError(t, r.member().ops.jr.Sync())
 		}
 		c.powerLoss()
 		who := c.begin()
@@ -175,7 +175,7 @@ func TestCopyIsNoReplica(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
 	c.append("a")
-	had := datadir.LogOf(c.replicas[0].jr).Evidence(evidence.Readable)
+	had := datadir.LogOf(c.replicas[0].member().ops.jr).Evidence(evidence.Readable)
 	c.step(1, Input{Seal: true})
 	fs := c.disks[0].FS()
 	require.NoError(t, fs.Mkdir("test", "p0-i2"))

@@ -24,10 +24,10 @@ func TestRestartAtEveryOpOfTheBase(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/compacted=%v", name, compacted), func(t *testing.T) {
 				c, source := inheritTwoLogs(t, change, compacted)
 				r := c.replicas[source-1]
-				first, last := r.applied, r.lineage.baseLast()
+				first, last := r.member().ops.applied, r.member().ops.baseLast()
 				require.Equal(t, compacted, first > 1)
-				require.Less(t, first, r.lineage.spans[1].Agreed)
-				for _, s := range r.lineage.spans {
+				require.Less(t, first, r.member().ops.spans[1].Agreed)
+				for _, s := range r.member().ops.spans {
 					require.Less(t, s.Agreed+1, s.Last, "some checkpoint must fall between the two")
 				}
 				want, copies := c.replayedBase(), 0
@@ -36,7 +36,7 @@ func TestRestartAtEveryOpOfTheBase(t *testing.T) {
 					c.checkpointAt(source, n)
 					c.crash(source, n%2 == 0)
 					require.NoError(t, c.boot(source))
-					require.Equal(t, n, c.replicas[source-1].applied)
+					require.Equal(t, n, c.replicas[source-1].member().ops.applied)
 					require.Equal(t, want, c.replayedBase(), "after a restart at op %d of %d", n, last)
 					if slices.ContainsFunc(c.events, func(e observe.Event) bool { return e.Action == observe.CopyState && e.Op == n && e.Replica != source }) {
 						copies++
@@ -61,7 +61,7 @@ func inheritTwoLogs(t *testing.T, change func(*Config), compacted bool) (c *clus
 		c.elect()
 		if c.append("early"); compacted && i == 0 {
 			for id, r := range c.replicas {
-				c.checkpointAt(id+1, r.applied)
+				c.checkpointAt(id+1, r.member().ops.applied)
 			}
 			c.settle()
 		}
@@ -94,12 +94,12 @@ func inheritTwoLogs(t *testing.T, change func(*Config), compacted bool) (c *clus
 // checkpointAt makes a replica apply its log up to op n, and take a checkpoint there.
 func (c *cluster) checkpointAt(id int, n op.Number) {
 	r := c.replicas[id-1]
-	for steps := 0; r.applied < n || r.upkeep.durable < n; steps++ {
+	for steps := 0; r.member().ops.applied < n || r.member().upkeep.durable < n; steps++ {
 		require.Less(c.t, steps, 1000)
 		job := Save
-		if r.purger.Running() {
+		if r.member().purger.Running() {
 			job = PurgeOn
-		} else if r.applied < n {
+		} else if r.member().ops.applied < n {
 			job = ApplyOne
 		}
 		c.step(id, Input{Work: true, Job: job})
@@ -109,16 +109,16 @@ func (c *cluster) checkpointAt(id int, n op.Number) {
 // replayedBase lets every machine copy and apply the base, and describes the state of each.
 func (c *cluster) replayedBase() (states []string) {
 	c.reach("the base applied everywhere", func() bool {
-		return c.copied() && !slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.applied < r.lineage.baseLast() })
+		return c.copied() && !slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.member().ops.applied < r.member().ops.baseLast() })
 	})
 	c.elect()
 	c.reach("all ops everywhere", c.whole)
 	for _, r := range c.replicas {
-		f := r.eng.Facts()
-		records, err := r.eng.Read(f.Start, 1<<20)
+		f := r.member().eng.Facts()
+		records, err := r.member().eng.Read(f.Start, 1<<20)
 		require.NoError(c.t, err)
 		f.Applied, f.Front = 0, 0 // they depend on the number of elections
-		states = append(states, fmt.Sprintf("%+v %v %v %+v %x", f, records, r.eng.Bookmarks(), r.lineage.starts, r.encodeExtra()))
+		states = append(states, fmt.Sprintf("%+v %v %v %+v %x", f, records, r.member().eng.Bookmarks(), r.member().ops.starts, r.member().encodeExtra()))
 	}
 	return states
 }

@@ -48,7 +48,7 @@ func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 				require.Equal(t, acked[:len(got)], got, "a prefix")
 				require.GreaterOrEqual(t, len(got), len(acked)-8, "a checkpoint is durable, and the log that ends in it")
 				for _, r := range c.replicas {
-					require.Greater(t, r.lineage.base.First(), op.Number(15))
+					require.Greater(t, r.member().ops.base.First(), op.Number(15))
 				}
 				c.same()
 				require.Equal(t, op.Position{Incarnation: i + 2, Offset: marked}, c.do(&op.Request{Kind: op.GetBookmark, Key: key}).Position)
@@ -76,7 +76,7 @@ func TestWorkWhileChunksAreMissing(t *testing.T) {
 	c.powerLoss()
 	id := c.begin()%3 + 1
 	waits := func() bool {
-		x := c.replicas[id-1].copy
+		x := c.replicas[id-1].copier()
 		return x != nil && x.pull != nil && x.pull.Left() > 0
 	}
 	c.reach("a partial snapshot", waits)
@@ -162,7 +162,7 @@ func TestWholeBaseAfterAPartialSnapshot(t *testing.T) {
 				c.copyBaseWithout(late, compacted)
 				require.NotNil(t, c.replicas[late-1], "call %d: %v", nth, c.stopped)
 				require.NoError(t, c.replicas[late-1].Report().Suspect, "call %d", nth)
-				if c.count(late, observe.StageManifest, "") > 0 && c.replicas[late-1].lineage.base.First() == 2 {
+				if c.count(late, observe.StageManifest, "") > 0 && c.replicas[late-1].member().ops.base.First() == 2 {
 					switched++
 				}
 				c.reach(fmt.Sprintf("whole after call %d", nth), c.whole)
@@ -189,7 +189,7 @@ func compactOneBase(t *testing.T, change func(*Config)) (c *cluster, whole, comp
 	require.NoError(t, c.boot(compacted))
 	c.cfg = plain
 	c.elect()
-	for appends := 0; c.replicas[compacted-1].lineage.base.First() == 2; appends++ {
+	for appends := 0; c.replicas[compacted-1].member().ops.base.First() == 2; appends++ {
 		require.Less(t, appends, 100)
 		c.append("in the second incarnation")
 	}
@@ -217,14 +217,14 @@ func TestIncarnationWithoutAnOpOfItsOwnIsTraced(t *testing.T) {
 	c.begin()
 	c.reach("a base everywhere", c.copied)
 	wrote := func() bool {
-		return slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.lastOp() > r.lineage.baseLast() })
+		return slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.member().ops.last() > r.member().ops.baseLast() })
 	}
 	for ticks := 0; !wrote(); ticks++ {
 		require.Less(t, ticks, 3000, "nobody leads")
 		c.turn(wrote, none)
 	}
 	for _, r := range c.replicas {
-		require.NoError(t, r.jr.Sync())
+		require.NoError(t, r.member().ops.jr.Sync())
 	}
 	c.events, c.inbox = nil, nil
 	c.powerLoss()

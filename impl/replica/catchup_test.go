@@ -47,7 +47,7 @@ func (c *cluster) slowly(ticks, rate, slow, every int) {
 
 // lags returns the number of committed ops that a machine has not applied.
 func (c *cluster) lags(id int) op.Number {
-	return c.replicas[c.leader()-1].committed - c.replicas[id-1].applied
+	return c.replicas[c.leader()-1].member().ops.committed - c.replicas[id-1].member().ops.applied
 }
 
 // outdated returns a cluster in which some members have just restarted, after missing ops that
@@ -80,7 +80,7 @@ func TestCatchesUpUnderLoad(t *testing.T) {
 			lead, held := c.replicas[c.leader()-1], 0
 			for range 1500 {
 				c.busy(1, x.rate)
-				if len(lead.offers.catchingUp) > 0 {
+				if len(lead.member().offers.catchingUp) > 0 {
 					held++
 				}
 			}
@@ -95,7 +95,7 @@ func TestCatchesUpUnderLoad(t *testing.T) {
 			for _, id := range ids {
 				require.Equal(t, 1, c.count(id, observe.CommitInstall, ""), "machine %d", id)
 			}
-			require.Less(t, lead.jr.Last()-lead.jr.First(), op.Number(40))
+			require.Less(t, lead.member().ops.jr.Last()-lead.member().ops.jr.First(), op.Number(40))
 		})
 	}
 }
@@ -106,18 +106,18 @@ func TestCatchingUpIsGivenUp(t *testing.T) {
 	c, ids := outdated(t, 5, 2)
 	lead := c.replicas[c.leader()-1]
 	for k := range ids {
-		for len(lead.offers.catchingUp) == k {
+		for len(lead.member().offers.catchingUp) == k {
 			c.busy(1, 1)
 		}
-		c.crash(memberid.Machine(lead.offers.catchingUp[k].member), false)
+		c.crash(memberid.Machine(lead.member().offers.catchingUp[k].member), false)
 	}
-	has := min(lead.offers.catchingUp[0].has, lead.offers.catchingUp[1].has)
+	has := min(lead.member().offers.catchingUp[0].has, lead.member().offers.catchingUp[1].has)
 	c.busy(idleTicks-20, 1)
-	require.Len(t, lead.offers.catchingUp, 2)
-	require.LessOrEqual(t, lead.jr.First(), has+1, "held")
+	require.Len(t, lead.member().offers.catchingUp, 2)
+	require.LessOrEqual(t, lead.member().ops.jr.First(), has+1, "held")
 	c.busy(40, 1)
-	require.Empty(t, lead.offers.catchingUp)
-	require.Less(t, lead.jr.Last()-lead.jr.First(), op.Number(40))
+	require.Empty(t, lead.member().offers.catchingUp)
+	require.Less(t, lead.member().ops.jr.Last()-lead.member().ops.jr.First(), op.Number(40))
 	for _, id := range ids {
 		require.NoError(t, c.boot(id))
 	}
@@ -138,20 +138,20 @@ func TestSlowOneCatchesUp(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			c, ids := outdated(t, 3, 1)
 			id, lead := ids[0], c.replicas[c.leader()-1]
-			for len(lead.offers.catchingUp) == 0 {
+			for len(lead.member().offers.catchingUp) == 0 {
 				c.busy(1, 1)
 			}
 			waited, has := 0, op.Number(0)
-			for ; len(lead.offers.catchingUp) > 0; waited++ {
-				has = lead.offers.catchingUp[0].has
-				require.LessOrEqual(t, lead.jr.First(), has+1, "held")
+			for ; len(lead.member().offers.catchingUp) > 0; waited++ {
+				has = lead.member().offers.catchingUp[0].has
+				require.LessOrEqual(t, lead.member().ops.jr.First(), has+1, "held")
 				c.slowly(1, x.rate, id, x.every)
 			}
 			require.GreaterOrEqual(t, waited, x.least)
 			require.LessOrEqual(t, waited, x.most)
 			require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 			c.slowly(60, x.rate, id, x.every)
-			require.Greater(t, lead.jr.First(), has+1, "not held any more")
+			require.Greater(t, lead.member().ops.jr.First(), has+1, "not held any more")
 			require.NotNil(t, c.replicas[id-1], "it is up all the time")
 			c.busy(900, 1)
 			require.Less(t, c.lags(id), op.Number(20))

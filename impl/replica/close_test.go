@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/storage/segment"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
+	"purgelab/model/op"
 )
 
 // handles is a file system wrapper that tracks which files are open.
@@ -70,14 +71,14 @@ func TestCloseLetsAllFilesGo(t *testing.T) {
 	cfg.FS = h
 	r, err := Open(cfg)
 	require.NoError(t, err)
-	_, err = r.lineage.base.Entries(r.lineage.base.First(), r.lineage.base.Last()+1, 1<<20)
+	_, err = r.member().ops.base.Entries(r.member().ops.base.First(), r.member().ops.base.Last()+1, 1<<20)
 	require.NoError(t, err)
-	r.offers.sender = transfer.NewSender(transfer.SenderOptions{})
-	m, err := r.offers.sender.Offer(2, r.eng, r.termOf)
+	r.member().offers.sender = transfer.NewSender(transfer.SenderOptions{})
+	m, err := r.member().offers.sender.Offer(2, r.member().eng, func(n op.Number) (uint64, error) { return r.member().offers.termOf(n, false) })
 	require.NoError(t, err)
 	before := len(h.open)
-	require.Nil(t, r.offers.sender.Request(2, &transfer.Request{Offer: m.ID(), At: segment.FirstByte, Chunks: 1}))
-	_, chunk, err := r.offers.sender.Next()
+	require.Nil(t, r.member().offers.sender.Request(2, &transfer.Request{Offer: m.ID(), At: segment.FirstByte, Chunks: 1}))
+	_, chunk, err := r.member().offers.sender.Next()
 	require.NoError(t, err)
 	require.NotNil(t, chunk.Chunk)
 	require.Greater(t, len(h.open), before)
@@ -113,7 +114,7 @@ func TestCopyLetsAllFilesGo(t *testing.T) {
 				require.Empty(t, h.open, "machine %d", id)
 				c.replicas[id-1], err = Open(cfg)
 				require.NoError(t, err)
-				c.reach("a base", func() bool { return c.replicas[id-1].copy == nil })
+				c.reach("a base", func() bool { return c.replicas[id-1].copier() == nil })
 				n := len(h.open)
 				require.NoError(t, c.replicas[id-1].Release())
 				require.Empty(t, h.open, "machine %d, of %d", id, n)

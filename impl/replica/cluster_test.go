@@ -11,6 +11,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -119,6 +120,7 @@ func (c *cluster) step(id int, in Input) (work bool) {
 		return false
 	}
 	require.NoError(c.t, err)
+	requireNested(c.t, r.mode.states())
 	c.inbox = append(c.inbox, out.Messages...)
 	for _, call := range out.Calls {
 		c.calls = append(c.calls, storeCall{r, call})
@@ -134,7 +136,7 @@ func (c *cluster) settle() {
 	for range 10000 {
 		busy := c.runCalls()
 		for id := range c.replicas {
-			if r := c.replicas[id]; r != nil && r.hasWork() {
+			if r := c.replicas[id]; r != nil && r.mode.hasWork() {
 				c.step(id+1, Input{Work: true})
 				busy = true
 			}
@@ -162,7 +164,7 @@ func (c *cluster) turn(stop func() bool, lost func(m *Message) bool) {
 	for busy := true; busy; {
 		busy = false
 		for id, r := range c.replicas {
-			if r != nil && !stop() && r.hasWork() {
+			if r != nil && !stop() && r.mode.hasWork() {
 				c.step(id+1, Input{Work: true})
 				busy = true
 			}
@@ -192,7 +194,7 @@ func none(*Message) bool { return false }
 
 func (c *cluster) leader() int {
 	for id, r := range c.replicas {
-		if r != nil && r.raft.leading && r.readyToLead() {
+		if r != nil && r.running() && r.member().readyToLead() {
 			return id + 1
 		}
 	}
@@ -268,3 +270,13 @@ func (c *cluster) actions(id int) string {
 	}
 	return strings.Join(s, " ")
 }
+
+// copier returns the replica in the mode copying, or nil in another mode.
+func (r *Replica) copier() *baseCopy {
+	c, _ := r.mode.(*baseCopy)
+	return c
+}
+
+func (r *Replica) running() bool { return r.member() != nil }
+
+func (r *Replica) directory() *datadir.Dir { return &r.mode.opened().dir }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"purgelab/impl/internal/codec"
 	"purgelab/model/op"
 )
@@ -106,3 +108,22 @@ func (p *proposer) commandOf(n op.Number, data []byte) (*command, error) {
 	}
 	return c, err
 }
+
+// requestIn returns the request in the data of a log entry. It returns noRequest for an entry that has none or is not normal,
+// and leaves a malformed one for apply to report.
+func requestIn(normal bool, data []byte) *op.Request {
+	if !normal || len(data) == 0 {
+		return &noRequest
+	}
+	c, err := decodeCommand(0, data)
+	if err != nil {
+		return &noRequest
+	}
+	return &c.Request
+}
+
+func requestOf(e *raftpb.Entry) *op.Request {
+	return requestIn(e.GetType() == raftpb.EntryNormal, e.GetData())
+}
+
+func isAppend(req *op.Request) bool { return req.Kind == op.Append }

@@ -56,12 +56,12 @@ func TestJournalsAreCompacted(t *testing.T) {
 				}
 			}
 			key := op.Key{Kind: op.Group, ID: 4}
-			at := op.Position{Incarnation: 1, Generation: c.replicas[0].eng.Facts().Generation, Offset: c.replicas[0].eng.Facts().End - 1}
+			at := op.Position{Incarnation: 1, Generation: c.replicas[0].member().eng.Facts().Generation, Offset: c.replicas[0].member().eng.Facts().End - 1}
 			require.Equal(t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, Key: key, At: at}).Code)
 			before := c.do(repeat)
 			for id, r := range c.replicas {
-				require.Greater(t, r.jr.First(), op.Number(100), "replica %d", id+1)
-				require.GreaterOrEqual(t, r.upkeep.durable-2, r.jr.First()-1)
+				require.Greater(t, r.member().ops.jr.First(), op.Number(100), "replica %d", id+1)
+				require.GreaterOrEqual(t, r.member().upkeep.durable-2, r.member().ops.jr.First()-1)
 				c.crash(id+1, power)
 			}
 			for id := range c.replicas {
@@ -96,7 +96,7 @@ func TestCompactionPolicy(t *testing.T) {
 		for n := range 200 {
 			c.append(fmt.Sprint(n))
 		}
-		held := int(c.replicas[0].jr.Last()-c.replicas[0].jr.First()) + 1
+		held := int(c.replicas[0].member().ops.jr.Last()-c.replicas[0].member().ops.jr.First()) + 1
 		require.GreaterOrEqual(t, held, x.from, "%+v", x.policy)
 		require.LessOrEqual(t, held, x.to, "%+v", x.policy)
 	}
@@ -118,7 +118,7 @@ func TestCompactionFails(t *testing.T) {
 			c.step(1, Input{Tick: true})
 		}
 		require.Equal(t, 1, c.faults[0].Hits(), rule)
-		c.reach("compacted", func() bool { return c.replicas[0].jr.First() > 40 && c.journalFiles(1) < 6 })
+		c.reach("compacted", func() bool { return c.replicas[0].member().ops.jr.First() > 40 && c.journalFiles(1) < 6 })
 	}
 }
 

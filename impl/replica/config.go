@@ -68,7 +68,7 @@ type Config struct {
 	// PromptRemoval frees the space of deleted messages at once, also in an idle partition, in
 	// the last segment and in the journal; see removal.go.
 	PromptRemoval bool
-	// Space, if not nil, returns the free space of the disk; see space.go. It is called at each
+	// Space, if not nil, returns the free space of the disk; see fulldisk.go. It is called at each
 	// tick and for each append.
 	Space func() Space
 	// StorageErrors refuses requests with StorageError while a disk error keeps an op from being

@@ -114,7 +114,7 @@ func stalledCluster(t *testing.T, n int, change func(*Config)) *cluster {
 func (c *cluster) askAll(req *op.Request) (token uint64) {
 	c.token++
 	for id := range c.replicas {
-		if r := c.replicas[id]; r != nil && r.raft.leading {
+		if r := c.replicas[id]; r != nil && r.member().raft.leading {
 			c.step(id+1, Input{Request: &Request{Token: c.token, Op: req}})
 		}
 	}
@@ -145,7 +145,7 @@ func crashAtEveryCall(t *testing.T, scenario func(arm func(c *cluster, id int) (
 							c.bootSmall(id)
 						}
 						r := c.replicas[id-1]
-						require.False(t, r.serving && r.discards.Record() != nil)
+						require.False(t, r.member().serving && r.member().discards.Record() != nil)
 					}
 				}
 			})
@@ -250,7 +250,7 @@ func TestUncommittedRemovalDiscardsNothing(t *testing.T) {
 	c := stalledCluster(t, 3, smallFiles(Advance))
 	leader := 0
 	for id, r := range c.replicas {
-		if r.raft.leading {
+		if r.member().raft.leading {
 			leader = id + 1
 		} else {
 			c.crash(id+1, false)
@@ -258,10 +258,10 @@ func TestUncommittedRemovalDiscardsNothing(t *testing.T) {
 	}
 	r := c.replicas[leader-1]
 	c.askAll(deleteBelow(25))
-	r.discarding.previewed = 0
+	r.member().disk.discarding.previewed = 0
 	c.passTicks(20)
-	require.Greater(t, r.lastOp(), r.committed)
-	require.Equal(t, r.committed, r.discarding.previewed)
+	require.Greater(t, r.member().ops.last(), r.member().ops.committed)
+	require.Equal(t, r.member().ops.committed, r.member().disk.discarding.previewed)
 	require.NotContains(t, c.actions(leader), "Discard")
 }
 
@@ -293,7 +293,7 @@ func TestFollowerDiscardsBeforeItFetchesASnapshot(t *testing.T) {
 		c, small := laggingFollower(t, smallFiles(Advance))
 		pass := arm(c, small)
 		require.Equal(t, op.OK, c.do(deleteBelow(80)).Code)
-		for ticks := 0; c.replicas[small-1] == nil || c.replicas[small-1].applied < c.replicas[c.leader()-1].applied; ticks++ {
+		for ticks := 0; c.replicas[small-1] == nil || c.replicas[small-1].member().ops.applied < c.replicas[c.leader()-1].member().ops.applied; ticks++ {
 			require.Less(t, ticks, 2*idleTicks)
 			pass(1)
 		}
@@ -349,12 +349,12 @@ func TestFollowerLearnsOfARemovalBehindAppends(t *testing.T) {
 // A follower that the leader does not need gets no appends, even if the other follower's disk is full too.
 func TestLeaderSparesTheFullFollowerThatLags(t *testing.T) {
 	c, small := laggingFollower(t, smallFiles(Ordered))
-	last := c.replicas[small-1].lastOp()
+	last := c.replicas[small-1].member().ops.last()
 	c.setFree(6-small-c.leader(), smallReserve-1)
 	c.passTicks(100)
 	require.Equal(t, op.StorageError, c.append(kilobyte).Code)
 	require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Register}).Code)
-	require.Equal(t, last, c.replicas[small-1].lastOp())
+	require.Equal(t, last, c.replicas[small-1].member().ops.last())
 }
 
 // A follower that has room, but not for its snapshot, cannot help to commit. Appends that waited for it would block a removal.
@@ -403,17 +403,17 @@ func TestDiscardFsyncsTheRemoval(t *testing.T) {
 	c.appendNumbered(10)
 	r := c.replicas[0]
 	c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(numbered(10))}})
-	for r.hasConsensusWork() {
+	for r.member().raft.hasWork() {
 		c.step(1, Input{Work: true, Job: Agree})
 	}
 	c.setFree(1, smallReserve/8)
 	c.settle()
 	c.askAll(deleteBelow(8))
 	c.ask(pollByTime(1, 0))
-	for r.discards.Record() == nil {
+	for r.member().discards.Record() == nil {
 		require.True(t, c.step(1, Input{Work: true}))
 	}
-	require.Equal(t, r.jr.Last(), r.jr.Synced())
+	require.Equal(t, r.member().ops.jr.Last(), r.member().ops.jr.Synced())
 }
 
 func TestCheckpointOfADiscardIsNoSnapshot(t *testing.T) {
@@ -422,13 +422,13 @@ func TestCheckpointOfADiscardIsNoSnapshot(t *testing.T) {
 	c.passCrowded(1, 100)
 	r := c.replicas[0]
 	c.setFree(1, 1<<20)
-	for done := false; !done; done = r.discards.Record() == nil {
+	for done := false; !done; done = r.member().discards.Record() == nil {
 		c.step(1, Input{Work: true, Job: ApplyOne})
-		_, err := r.eng.Export()
+		_, err := r.member().eng.Export()
 		require.ErrorContains(t, err, "discarded")
 	}
 	c.passTicks(100)
-	held, err := r.eng.Export()
+	held, err := r.member().eng.Export()
 	require.NoError(t, err)
 	held.Release()
 }
@@ -442,11 +442,11 @@ func TestUnfinishedInstallIsNoIntactLog(t *testing.T) {
 	c.appendNumbered(30)
 	require.Equal(t, op.OK, c.do(deleteBelow(40)).Code)
 	c.passTicks(300)
-	require.True(t, c.replicas[small-1].lacksRemoval())
+	require.True(t, c.replicas[small-1].member().disk.lacksRemoval())
 	fs := c.disks[small-1].FS()
 	require.NoError(t, fs.Mkdir("test", "p0/h1"))
 	require.NoError(t, fs.Mkdir("test", "p0/h1/journal"))
-	found, err := c.replicas[small-1].dir.BestLog()
+	found, err := c.replicas[small-1].directory().BestLog()
 	require.NoError(t, err)
 	require.NotEqual(t, evidence.Counts, found.Log.Worth())
 }

@@ -17,7 +17,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Both receivers of snapshots, snapshot_fetch.go and base_snapshot.go, follow the protocol of package
+// Both receivers of snapshots, download.go and base_snapshot.go, follow the protocol of package
 // transfer. These tests check each of its rules for every purpose of a download.
 
 // Without loss, a download needs no timer: each answer causes the next request.
@@ -35,28 +35,28 @@ func TestDownloadNeedsNoTick(t *testing.T) {
 		require.Equal(t, d.cfg.Transfer.Window, x.request.Transfer.Request.Chunks)
 		var baseFirst op.Number
 		if d.forBase() {
-			baseFirst = x.copy.log.First()
+			baseFirst = x.copier().jr.First()
 		}
 		did := slices.Compact(x.finish())
 		require.NoError(t, x.err)
 		require.True(t, x.installed(), did)
-		require.Len(t, x.purger.Intents(), intents)
-		require.Equal(t, x.lineage.indexOf(m.Point.Applied), x.jr.Last())
-		require.LessOrEqual(t, x.jr.State().Commit, x.jr.Last())
+		require.Len(t, x.Intents(), intents)
+		require.Equal(t, x.member().ops.indexOf(m.Point.Applied), x.member().ops.jr.Last())
+		require.LessOrEqual(t, x.member().ops.jr.State().Commit, x.member().ops.jr.Last())
 		require.Equal(t, d.purpose == copyBase, slices.Contains(did, "ask for ops"))
 		sender := d.replicas[d.from-1]
-		require.Equal(t, max(m.Point.Applied, sender.lineage.baseLast()), x.applied)
-		require.Equal(t, sender.lineage.starts, x.lineage.starts)
+		require.Equal(t, max(m.Point.Applied, sender.member().ops.baseLast()), x.member().ops.applied)
+		require.Equal(t, sender.member().ops.starts, x.member().ops.starts)
 		term := m.Term
-		if x.jr.Last() == journal.Bootstrap {
+		if x.member().ops.jr.Last() == journal.Bootstrap {
 			term = 1 // the placeholder op must be the same on all replicas
 		} else {
-			require.Equal(t, x.jr.Last(), x.jr.State().Commit)
+			require.Equal(t, x.member().ops.jr.Last(), x.member().ops.jr.State().Commit)
 		}
-		require.Equal(t, term, datadir.LogOf(x.jr).Term)
+		require.Equal(t, term, datadir.LogOf(x.member().ops.jr).Term)
 		if d.forBase() {
-			require.Equal(t, x.lineage.baseLast(), x.lineage.base.Last())
-			require.True(t, d.purpose != restoreBase || x.lineage.base.First() == baseFirst, "a kept log needs the old base log")
+			require.Equal(t, x.member().ops.baseLast(), x.member().ops.lineage.base.Last())
+			require.True(t, d.purpose != restoreBase || x.member().ops.base.First() == baseFirst, "a kept log needs the old base log")
 		} else {
 			require.Equal(t, []string{"ask for chunks", "StageState", "CommitInstall", "drop"}, did)
 			i := slices.IndexFunc(x.events, func(e observe.Event) bool { return e.Action == observe.CommitInstall })
@@ -105,7 +105,7 @@ func TestDownloadIgnoresStrayMessages(t *testing.T) {
 		pull, left := x.pull(), x.pull().Left()
 		require.Empty(t, x.deliver(offer, corruptOffer, olderOffer, otherDrop, empty, fromThird(chunks[0]), fromThird(drop), ofLater(chunks[0])))
 		if !d.forBase() {
-			x.offered(uint64(d.from))
+			x.member().download.request(uint64(d.from), true)
 		}
 		require.Same(t, pull, x.pull())
 		require.Equal(t, left, pull.Left())
@@ -212,8 +212,8 @@ func TestInterruptedDownload(t *testing.T) {
 
 		third := 6 - d.from - d.cfg.ID
 		x, _ = begun()
-		x.offered(uint64(third))
-		require.Equal(t, []any{observe.Action(observe.DropTransfer), uint64(third)}, []any{x.events[len(x.events)-1].Action, x.fetch.from})
+		x.member().download.request(uint64(third), true)
+		require.Equal(t, []any{observe.Action(observe.DropTransfer), uint64(third)}, []any{x.events[len(x.events)-1].Action, x.member().download.fetch.from})
 		x.requireNoLeak("another member makes an offer")
 
 		x, _ = begun()
@@ -274,11 +274,11 @@ func TestDownloadResumes(t *testing.T) {
 			for range 1 + 3*rounds {
 				x.deliver(x.answers()...)
 			}
-			if x.abandonFetch(); restart {
+			if x.member().download.abandon(); restart {
 				x.reopen()
 			}
-			x.offered(uint64(d.from))
-			x.collect(x.out)
+			x.member().download.request(uint64(d.from), true)
+			x.collect(x.out.Output)
 			x.disk.LogCalls(true)
 			require.Equal(t, want, x.deliver(x.answers()...)[0])
 			require.False(t, slices.ContainsFunc(x.disk.Calls(), func(c crashfs.Call) bool { return strings.HasPrefix(c.Path, d.cfg.Dir+"/h1/offer") }))
@@ -296,14 +296,14 @@ func TestDownloadNeedsRoom(t *testing.T) {
 		offer := x.answers()[0]
 		if partial {
 			x.deliver(offer)
-			x.abandonFetch()
-			x.offered(uint64(d.from))
+			x.member().download.abandon()
+			x.member().download.request(uint64(d.from), true)
 		}
 		x.cfg.Space = func() Space { return Space{} }
 		require.Empty(t, x.deliver(offer))
-		require.Nil(t, x.fetch)
+		require.Nil(t, x.member().download.fetch)
 		require.Empty(t, x.View().Staging)
-		require.Equal(t, partial, x.sched.delayed(), "only a removal needs a retry")
+		require.Equal(t, partial, x.member().sched.delayed(), "only a removal needs a retry")
 	}
 }
 
@@ -314,8 +314,8 @@ func TestSnapshotMustReachTheBaseLog(t *testing.T) {
 		x := d.newReceiver()
 		offer := x.answers()[0]
 		m := *offer.Transfer.Offer
-		m.Point.Applied = x.copy.log.First() - 1 - op.Number(gap)
+		m.Point.Applied = x.copier().jr.First() - 1 - op.Number(gap)
 		x.deliver(withTransfer(offer, transfer.Message{Offer: &m, ID: m.ID()}))
-		require.Equal(t, []bool{accepted, accepted}, []bool{x.pull() != nil, x.copy.pullFrom != 0})
+		require.Equal(t, []bool{accepted, accepted}, []bool{x.pull() != nil, x.copier().pullFrom != 0})
 	}
 }

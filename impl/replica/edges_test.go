@@ -68,7 +68,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 	old := c.leader()
 	c.append("a")
 	c.ask(&op.Request{Kind: op.Purge, Intent: 1})
-	require.True(t, c.replicas[old-1].purger.Outstanding())
+	require.True(t, c.replicas[old-1].member().purger.Outstanding())
 
 	// The others elect one of them; nothing of the old leader reaches them.
 	others := func() {
@@ -87,7 +87,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 				}
 			}
 			for id, r := range c.replicas {
-				if id+1 != old && r.raft.leading && r.readyToLead() {
+				if id+1 != old && r.member().raft.leading && r.member().readyToLead() {
 					return
 				}
 			}
@@ -95,7 +95,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 		t.Fatal("no second leader")
 	}
 	others()
-	require.True(t, c.replicas[old-1].raft.leading, "it has not heard of the other one")
+	require.True(t, c.replicas[old-1].member().raft.leading, "it has not heard of the other one")
 
 	// It follows, and the leaders after it crash until it leads again. Only it
 	// knows of the intent.
@@ -105,8 +105,8 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 		}
 		c.settle()
 	}
-	require.False(t, c.replicas[old-1].raft.leading)
-	require.Zero(t, c.replicas[old-1].eng.Facts().Settled)
+	require.False(t, c.replicas[old-1].member().raft.leading)
+	require.Zero(t, c.replicas[old-1].member().eng.Facts().Settled)
 	for range 40 {
 		c.elect()
 		l := c.leader()
@@ -119,7 +119,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 	}
 	require.Equal(t, old, c.leader())
 	c.settle()
-	require.EqualValues(t, 1, c.replicas[old-1].eng.Facts().Generation)
+	require.EqualValues(t, 1, c.replicas[old-1].member().eng.Facts().Generation)
 }
 
 // If a leader's ReadIndex request gets no answer, it is repeated with a new context.
@@ -131,9 +131,9 @@ func TestLostReadsAreAskedAgain(t *testing.T) {
 	r := c.replicas[l-1]
 	token := c.ask(&op.Request{Kind: op.ListOffsets, Which: op.LatestOffset})
 	c.step(l, Input{Work: true})
-	require.Len(t, r.reads.rounds, 1)
-	asked := r.reads.rounds[0].ctx
-	r.reads.rounds[0].ctx = 1 // nobody answers this one
+	require.Len(t, r.member().reads.rounds, 1)
+	asked := r.member().reads.rounds[0].ctx
+	r.member().reads.rounds[0].ctx = 1 // nobody answers this one
 	c.settle()
 	require.NotContains(t, c.answers, token)
 	for range readRetryTicks {
@@ -141,5 +141,5 @@ func TestLostReadsAreAskedAgain(t *testing.T) {
 	}
 	c.settle()
 	require.EqualValues(t, 1, c.answers[token].Position.Offset)
-	require.Greater(t, r.reads.base+r.reads.round, asked)
+	require.Greater(t, r.member().reads.base+r.member().reads.round, asked)
 }

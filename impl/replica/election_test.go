@@ -47,7 +47,7 @@ func electBeforeFsync(c *cluster) {
 			c.step(1, Input{Tick: true})
 		}
 		for id, each := range c.replicas {
-			for each.hasWork() && (each != r || !r.View().Syncing) {
+			for each.mode.hasWork() && (each != r || !r.View().Syncing) {
 				c.step(id+1, Input{Work: true})
 			}
 		}

@@ -9,7 +9,6 @@ import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/corrupt"
-	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/engine/tagged"
 	"purgelab/impl/storage/framed"
 	"purgelab/impl/storage/record"
@@ -50,62 +49,15 @@ func asDiskError(err error) error {
 // fatal returns the error with which the replica stops.
 func (c *Config) fatal(err error) error { return fmt.Errorf("replica %d: %w", c.ID, asDiskError(err)) }
 
-// retryTicks is the delay before disk work that failed with an I/O error is retried.
-const retryTicks = 10
-
-// retryLater handles the error of a piece of disk work. If the work can be retried, it sets *delay
-// to the ticks to wait and returns nil. Otherwise it returns err.
-func (r *Replica) retryLater(delay *int, err error) error {
-	if errors.Is(err, engine.ErrPending) {
-		*delay = storeDelay
-		return nil
-	}
-	if err == nil || !datadir.Retryable(err) {
-		return err
-	}
-	r.warnRetry("disk I/O failed, will retry", err)
-	*delay = retryTicks
-	return nil
-}
-
-func (r *Replica) retryApply(err error) error {
-	if r.sched.applyErr = nil; err != nil && datadir.Retryable(err) {
-		r.sched.applyErr = err
-	}
-	return r.retryLater(&r.sched.applyDelay, err)
-}
-
-// warnMillis is the least time between two warnings about work that is retried.
-const warnMillis = 5000
-
-func (r *Replica) warnRetry(msg string, err error) {
-	level := hclog.Debug
-	if r.now >= r.quietUntil {
-		level, r.quietUntil = hclog.Warn, r.now+warnMillis
-	}
-	r.sched.retried, r.sched.retriedAt = err, r.now
-	r.logError(level, msg, err)
-}
-
-// Retrying returns the error of work that has failed within the last second and will be tried again, or nil.
-func (r *Replica) Retrying() error {
-	if r.now-r.sched.retriedAt > 1000 {
-		return nil
-	}
-	return r.sched.retried
-}
-
-func (r *Replica) retryUpkeep(err error) error { return r.retryLater(&r.sched.upkeepDelay, err) }
-
 // flagCorruption writes a flag file that makes the next startup verify every message, if err
 // reports corruption. A failure to write the flag is harmless, because the background scan will
 // find the corruption again.
-func (r *Replica) flagCorruption(err error) {
-	if r.eng == nil || !errors.Is(err, corrupt.ErrCorrupt) {
+func (m *member) flagCorruption(err error) {
+	if !errors.Is(err, corrupt.ErrCorrupt) {
 		return
 	}
-	if err := r.dir.FlagCorruption(); err != nil {
-		r.warn("failed to write the corruption flag", err)
+	if err := m.dir.FlagCorruption(); err != nil {
+		m.log.failure(hclog.Warn, "failed to write the corruption flag", err)
 	}
 }
 

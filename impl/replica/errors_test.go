@@ -97,7 +97,7 @@ func TestFailedPurgeStepIsTakenAgain(t *testing.T) {
 			for range 5 * retryTicks {
 				c.tick()
 			}
-			require.False(t, c.replicas[0].upkeep.reclaim, r)
+			require.False(t, c.replicas[0].member().upkeep.reclaim, r)
 
 			c.faults[0] = nil
 			c.crash(1, true)
@@ -329,7 +329,7 @@ func TestStuckLeaderLetsAnotherLead(t *testing.T) {
 	for ; c.leader() == bad || c.leader() == 0; n++ {
 		require.Less(t, n, (stuckTimeouts+8)*c.cfg.ElectionTicks)
 		c.tick()
-		if c.replicas[bad-1].stuck() && c.replicas[bad-1].raft.leading {
+		if c.replicas[bad-1].mode.states().has(stuck) && c.replicas[bad-1].member().raft.leading {
 			token := c.token + 1
 			c.token = token
 			c.step(bad, Input{Request: &Request{Token: token, Op: &op.Request{Kind: op.Append, Payloads: []op.Payload{"x"}}}})
@@ -352,7 +352,7 @@ func TestStuckLeaderLetsAnotherLead(t *testing.T) {
 	f := c.replicas[bad-1].View().Facts
 	require.Equal(t, op.Generation(1), f.Generation)
 	require.Equal(t, op.Offset(1), f.End)
-	require.False(t, c.replicas[bad-1].stuck())
+	require.False(t, c.replicas[bad-1].mode.states().has(stuck))
 }
 
 // An I/O error in a read changes nothing, and the client may retry. A read that finds corruption

@@ -1,125 +1,70 @@
 package replica
 
 import (
-	"cmp"
-
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/storage/engine"
-	"purgelab/impl/storage/journal"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
 
 // This file builds trace events. docs/traces.md describes their fields.
 
-// emit adds the replica's identity and state to a trace event, and passes it to Config.Sink.
-func (r *Replica) emit(e observe.Event) {
-	if r.cfg.Sink != nil {
-		f := r.eng.Facts()
-		r.emitIn(&f, e)
+// tracer passes a replica's trace events to Config.Sink.
+type tracer struct {
+	cfg *Config
+	out *outbox       // for the time
+	eng engine.Engine // nil while the replica copies its base, and so has no state
+}
+
+func (t *tracer) on() bool { return t.cfg.Sink != nil }
+
+// emit adds the replica's identity and state to a trace event, and passes it on.
+func (t *tracer) emit(e observe.Event) {
+	if !t.on() {
+		return
 	}
+	var f engine.Facts
+	if t.eng != nil {
+		f = t.eng.Facts()
+	}
+	t.emitIn(&f, e)
 }
 
 // emitIn is emit for an event after which the replica's state was f.
-func (r *Replica) emitIn(f *engine.Facts, e observe.Event) {
-	e.Time, e.Replica, e.Partition = r.now, r.cfg.ID, r.cfg.Partition
-	if r.cfg.Base != nil {
-		e.Incarnation = r.cfg.Incarnation
+func (t *tracer) emitIn(f *engine.Facts, e observe.Event) {
+	e.Time, e.Replica, e.Partition = t.out.now, t.cfg.ID, t.cfg.Partition
+	if t.cfg.Base != nil {
+		e.Incarnation = t.cfg.Incarnation
 	}
 	e.Applied, e.Start, e.End = f.Applied, f.Start, f.End
 	// Reclaim names the generation that it removed, which may be 0.
 	if e.Generation == 0 && e.Action != observe.Reclaim {
 		e.Generation = f.Generation
 	}
-	r.cfg.Sink.Observe(e)
+	t.cfg.Sink.Observe(e)
 }
 
-// emitCopying is like emit, for a replica that is still copying the log inherited from the previous
-// incarnation and so has no state to add.
-func (r *Replica) emitCopying(e observe.Event) {
-	if r.cfg.Sink != nil {
-		e.Time, e.Replica, e.Partition, e.Incarnation = r.now, r.cfg.ID, r.cfg.Partition, r.cfg.Incarnation
-		r.cfg.Sink.Observe(e)
+// incarnation emits the event for the start of an incarnation, which inherits the ops up to last.
+func (t *tracer) incarnation(s *incarnationStart, last op.Number) {
+	kind := ""
+	if s.Incarnation == t.cfg.Incarnation && t.cfg.Base.Forced {
+		kind = "forced"
 	}
+	t.emit(observe.Event{Action: observe.NewIncarnation, Kind: kind, Op: last, Count: int(s.Incarnation), Key: s.Agreed.String()})
 }
 
-// eventBuffer is an observe.Sink that collects trace events, to be emitted later.
-type eventBuffer []observe.Event
-
-// Observe adds trace event e to the buffer.
-func (b *eventBuffer) Observe(e observe.Event) { *b = append(*b, e) }
-
-// traceStartup emits trace events for the state that startup found on the disk, and for the steps of
-// an interrupted purge that startup completed.
-func (r *Replica) traceStartup() {
-	if r.cfg.Sink == nil {
-		return
-	}
-	f, found := r.eng.Facts(), &r.report.Engine
-	if r.cause.baseSnapshot && f.Applied > journal.Bootstrap {
-		r.emit(observe.Event{Action: observe.CopyState, Op: f.Applied})
-	}
-	e := observe.Event{Action: observe.Boot, Kind: found.Marker.State.String(), Op: f.Boundary, Count: len(r.eng.Bookmarks()), Front: f.Front}
-	if f.Pending != nil {
-		e.Op = f.Pending.Boundary
-	}
-	if name := r.dir.Member.DataDir; datadir.FromTransfer(name) {
-		e.Key = name
-	}
-	r.purger.DescribeBoot(&e, found, r.jr.Last())
-	before := cmp.Or(found.Resumed, &f)
-	r.emitIn(before, e)
-	for _, action := range found.Did {
-		if action == observe.PurgeComplete {
-			before = &f
-		}
-		r.emitIn(before, observe.Event{Action: action, Op: f.Boundary, Generation: f.Generation})
-	}
-	if r.cause.baseSnapshot {
-		r.traceStartsAtSnapshot()
-	}
-}
-
-// traceStartsAtSnapshot emits the NewIncarnation trace event if the replica starts from a snapshot that
-// ends at an earlier incarnation's last op. Applying that op normally emits the event, but this replica
-// never applies it. Another replica may have emitted the event too, so it may be a duplicate.
-func (r *Replica) traceStartsAtSnapshot() {
-	l := r.lineage
-	for k := range l.starts {
-		if last := l.spans[k].Last; last == r.applied && last < l.baseLast() {
-			r.traceStart(&l.starts[k])
-		}
-	}
-}
-
-// traceJournal emits the trace events for a write of entries to the journal.
-func (r *Replica) traceJournal(entries []raftlog.Entry) {
-	if r.design.TracesPending && len(entries) > 0 {
-		r.emit(observe.Event{Action: observe.Journal, Op: entries[0].Op, Last: r.jr.Last()})
-	}
-}
-
-// traceHeld emits the trace event for a request that is held back during a purge, or later released
-// or refused.
-func (r *Replica) traceHeld(action observe.Action, q Request) {
-	if r.design.TracesPending {
-		r.emit(requestEvent(action, q.Op))
-	}
-}
-
-func (r *Replica) traceCommit(e *raftlog.Entry, c *command) {
-	if r.cfg.Sink != nil {
+func (t *tracer) commit(e *raftlog.Entry, c *command) {
+	if t.on() {
 		ev := requestEvent(observe.Commit, &c.Request)
 		ev.Op, ev.Term = e.Op, e.Term
-		r.emit(ev)
+		t.emit(ev)
 	}
 }
 
-// traceAnswer emits the trace event for the reply that the client of a read got.
-func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
-	if r.cfg.Sink == nil {
+// answer emits the trace event for the reply that the client of a read got.
+func (t *tracer) answer(req *op.Request, reply *op.Reply) {
+	if !t.on() {
 		return
 	}
 	ev := observe.Event{Action: observe.Answer, Kind: req.Kind.String(), Offset: reply.Position.Offset, Count: int(reply.Count)}
@@ -131,7 +76,7 @@ func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
 	} else if (req.Kind == op.GetBookmark || req.Kind == op.ListOffsets) && !reply.Found {
 		ev.Offset = -1
 	}
-	r.emit(ev)
+	t.emit(ev)
 }
 
 // requestEvent returns a trace event that describes what a client's request asks for, before its

@@ -47,10 +47,10 @@ func (c *cluster) whole() bool {
 func (c *cluster) same() {
 	var want string
 	for id, r := range c.replicas {
-		f := r.eng.Facts()
-		records, err := r.eng.Read(f.Start, 1<<20)
+		f := r.member().eng.Facts()
+		records, err := r.member().eng.Read(f.Start, 1<<20)
 		require.NoError(c.t, err)
-		got := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(codec.Encode(r.sessions.Entries())), r.group.applied)
+		got := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.member().eng.Bookmarks(), string(codec.Encode(r.member().sessions.Entries())), r.member().group.applied)
 		if id == 0 {
 			want = got
 		}
@@ -67,7 +67,7 @@ func (c *cluster) history(n int, purge op.Generation) {
 		}
 		c.append(fmt.Sprintf("%d of %d", k, n), "and another one")
 		if k%3 == 0 {
-			at := op.Position{Incarnation: 1, Generation: c.replicas[c.leader()-1].eng.Facts().Generation}
+			at := op.Position{Incarnation: 1, Generation: c.replicas[c.leader()-1].member().eng.Facts().Generation}
 			require.Equal(c.t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, Key: op.Key{Kind: op.Group, ID: uint32(k % 2)}, At: at}).Code)
 		}
 	}
@@ -83,7 +83,7 @@ func TestCatchesUpByTransfer(t *testing.T) {
 			s := c.do(&op.Request{Kind: op.Register}).Session
 			c.history(5, 0)
 			id := c.leader()%3 + 1
-			promised := c.replicas[id-1].jr.State()
+			promised := c.replicas[id-1].member().ops.jr.State()
 			c.crash(id, false)
 			if design == Advance {
 				purge = min(purge, 0)
@@ -96,10 +96,10 @@ func TestCatchesUpByTransfer(t *testing.T) {
 			require.NoError(t, c.boot(id))
 			c.reach("everything is everywhere", c.whole)
 			require.Equal(t, 1, c.count(id, observe.CommitInstall, ""), design)
-			now := c.replicas[id-1].jr.State()
+			now := c.replicas[id-1].member().ops.jr.State()
 			require.NotZero(t, now.Vote)
 			require.Equal(t, []uint64{promised.Term, promised.Vote}, []uint64{now.Term, now.Vote}, "it votes once in a term")
-			require.Greater(t, c.replicas[id-1].jr.First(), op.Number(30))
+			require.Greater(t, c.replicas[id-1].member().ops.jr.First(), op.Number(30))
 			c.same()
 			// It can lead, and knows what a session was answered.
 			for c.leader() != id {
@@ -210,7 +210,9 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 			if err := c.boot(id); err == nil {
 				c.pulls()
 				c.purge(9)
-				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].upkeep.oldDirs })
+				c.reach("there or down", func() bool {
+					return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].member().download.oldDirs
+				})
 			}
 			c.disks[id-1].Arm(nil)
 			installed += c.count(id, observe.CommitInstall, "")
@@ -224,7 +226,7 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 			c.reach("everything is everywhere after "+string(*hit), c.whole)
 			c.same()
 			resumed += c.count(id, observe.StageManifest, "resumed")
-			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
+			c.reach("reclaimed", func() bool { return !c.replicas[id-1].member().download.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
 			dataDirs := 0

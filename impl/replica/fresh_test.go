@@ -13,7 +13,7 @@ import (
 // reasons for which that replica refused it, if any.
 func (c *cluster) offerOf(lead, id int, m transfer.Manifest) []string {
 	before := len(c.events)
-	c.replicas[id-1].offered(uint64(lead))
+	c.replicas[id-1].member().download.request(uint64(lead), true)
 	c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: 1, Member: uint64(lead), Transfer: &transfer.Message{Offer: &m, ID: m.ID()}}})
 	return c.refusals(id, before)
 }
@@ -33,15 +33,15 @@ func TestRefusesWhatItsLogHolds(t *testing.T) {
 	c.crash(id, false)
 	require.NoError(t, c.boot(id))
 	r := c.replicas[id-1]
-	r.committed = r.applied
-	require.Less(t, r.committed, m.Point.Applied)
-	require.Greater(t, r.lastOp(), m.Point.Applied)
+	r.member().ops.committed = r.member().ops.applied
+	require.Less(t, r.member().ops.committed, m.Point.Applied)
+	require.Greater(t, r.member().ops.last(), m.Point.Applied)
 	require.Equal(t, []string{"not-above"}, c.offerOf(lead, id, *m))
-	require.Nil(t, r.fetch)
+	require.Nil(t, r.member().download.fetch)
 	other := *m
 	other.Term--
 	require.Empty(t, c.offerOf(lead, id, other))
-	require.NotNil(t, r.fetch.pull)
+	require.NotNil(t, r.member().download.fetch.pull)
 }
 
 // endOfPull is a trace sink that records events, and calls ended when a replica has downloaded and
@@ -73,7 +73,7 @@ func TestRefusesAtTheVeryEnd(t *testing.T) {
 	refused := -1
 	r.cfg.Sink = endOfPull{c, func() {
 		refused = len(c.events)
-		r.committed = r.fetch.pull.Manifest().Point.Applied
+		r.member().ops.committed = r.member().download.fetch.pull.Manifest().Point.Applied
 	}}
 	for ticks := 0; refused < 0; ticks++ {
 		require.Less(t, ticks, 1000, "nothing is fetched")
@@ -81,5 +81,5 @@ func TestRefusesAtTheVeryEnd(t *testing.T) {
 	}
 	require.Equal(t, []string{"not-above"}, c.refusals(id, refused))
 	require.Zero(t, c.count(id, observe.CommitInstall, ""))
-	require.Empty(t, r.staged)
+	require.Empty(t, r.member().download.staged)
 }

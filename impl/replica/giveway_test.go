@@ -76,7 +76,7 @@ func TestLeaderGivesWayWhenNoMajorityHasRoom(t *testing.T) {
 
 // reelect makes a replica that has ceased to lead win the next election.
 func (c *cluster) reelect(id int) {
-	for ticks := 0; !c.replicas[id-1].raft.leading; ticks++ {
+	for ticks := 0; !c.replicas[id-1].member().raft.leading; ticks++ {
 		require.Less(c.t, ticks, 1000)
 		c.turn(never, func(m *Message) bool { return m.Raft.GetType() == raftpb.MsgPreVote && m.From != id })
 	}
@@ -99,7 +99,7 @@ func TestLeaderThatHasInheritedTheAppendsGivesWay(t *testing.T) {
 func TestLeaderKeepsItsFloorAcrossAnElection(t *testing.T) {
 	c, leader := blockedCluster(t, 3, 0)
 	c.stop(leader, 1)
-	for c.replicas[leader-1].raft.leading {
+	for c.replicas[leader-1].member().raft.leading {
 		c.turn(never, func(*Message) bool { return true })
 	}
 	c.reelect(leader)

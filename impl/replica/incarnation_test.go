@@ -59,7 +59,7 @@ func TestNamesakeHasNoEffect(t *testing.T) {
 
 	// A message of the namesake's group, of a higher term, deposes nobody.
 	term := c.replicas[lead-1].View().Term
-	c.replicas[lead-1].node.Tick()
+	c.replicas[lead-1].member().raft.Tick()
 	other := lead%3 + 1
 	for range 100 {
 		c.step(other, Input{Tick: true})

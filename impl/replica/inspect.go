@@ -17,7 +17,8 @@ import (
 // now. The simulator uses it.
 func LastWord(cfg Config) (Standing, error) {
 	dir := cfg.directory()
-	return cfg.survey(&dir, dir.Load())
+	h, err := cfg.survey(&dir, dir.Load())
+	return standingOf(h), err
 }
 
 // PurgedTo reads a replica's disk and returns the generation of the last purge recorded there, or 0

@@ -29,20 +29,20 @@ func TestInstallNeedsAnOpBeyondTheLog(t *testing.T) {
 	for _, p := range []purpose{catchUpFirst, catchUpLater} {
 		x := newDonor(t, p, nil).newReceiver()
 		m := *x.answers()[0].Transfer.Offer
-		committed := x.lastOp()
-		x.committed = committed
+		committed := x.member().ops.last()
+		x.member().ops.committed = committed
 		for i := range uint64(3) {
-			require.NoError(t, x.jr.Append(nil, []raftlog.Entry{{Op: x.jr.Last() + 1, Term: 11 + i}}))
+			require.NoError(t, x.member().ops.jr.Append(nil, []raftlog.Entry{{Op: x.member().ops.jr.Last() + 1, Term: 11 + i}}))
 		}
 		for beyond := range op.Number(5) {
 			for m.Term = 10; m.Term <= 14; m.Term++ {
 				m.Point.Applied = committed + beyond
 				inLog := beyond <= 3 && m.Term == 10+uint64(beyond)
-				require.Equal(t, beyond == 0 || inLog, x.checkFresh(&m) != nil, "%s: op %d, term %d", p, m.Point.Applied, m.Term)
+				require.Equal(t, beyond == 0 || inLog, x.member().download.checkFresh(&m) != nil, "%s: op %d, term %d", p, m.Point.Applied, m.Term)
 			}
 		}
 		m.Point.Generation--
-		reason, _ := transfer.Refused(x.checkFresh(&m))
+		reason, _ := transfer.Refused(x.member().download.checkFresh(&m))
 		require.Equal(t, transfer.Rewinds, reason)
 	}
 }
@@ -53,7 +53,7 @@ func (d *donor) partialDownload() *receiver {
 	for range 3 {
 		x.deliver(x.answers()...)
 	}
-	x.abandonFetch()
+	x.member().download.abandon()
 	return x
 }
 
@@ -65,9 +65,9 @@ func (x *receiver) list(dir string) []string {
 // A partial snapshot stays until the replica has committed its last op.
 func TestPartialSnapshotBecomesObsolete(t *testing.T) {
 	x := newDonor(t, catchUpLater, nil).partialDownload()
-	for _, x.committed = range []op.Number{x.staged.op - 1, x.staged.op} {
+	for _, x.member().ops.committed = range []op.Number{x.member().download.staged.op - 1, x.member().download.staged.op} {
 		require.NotEmpty(t, x.View().Staging)
-		x.tickFetch()
+		x.member().download.tick(x.member().raft.Status().Leader)
 	}
 	require.Empty(t, x.View().Staging)
 }
@@ -81,10 +81,10 @@ func TestUnusableDownloadIsRemoved(t *testing.T) {
 	x.work()
 	require.NotContains(t, x.list(""), "h1/")
 	x.reopen()
-	require.False(t, x.upkeep.oldDirs)
+	require.False(t, x.member().download.oldDirs)
 	x.cfg.Compact.Ops = 10
 	x.reopen()
-	require.True(t, x.upkeep.oldDirs, "with compaction, every startup looks for old directories")
+	require.True(t, x.member().download.oldDirs, "with compaction, every startup looks for old directories")
 }
 
 // A download of another snapshot into the same directory keeps only the segments that it may reuse.
@@ -96,8 +96,8 @@ func TestDownloadClearsAnEarlierOne(t *testing.T) {
 	for _, name := range []string{"/marker", "/gen-3/checkpoint", "/offer"} {
 		require.NoError(t, record.Write(fs, "test", dir+name, x.cfg.identity(), (&transfer.Manifest{Term: 1}).Encode()))
 	}
-	x.offered(uint64(d.from))
-	x.collect(x.out)
+	x.member().download.request(uint64(d.from), true)
+	x.collect(x.out.Output)
 	offer := x.answers()[0]
 	x.deliver(offer)
 	require.Equal(t, []string{"gen-3/", "offer"}, x.list("/h1"))
@@ -171,8 +171,8 @@ func TestResetRecordDownload(t *testing.T) {
 	for _, name := range []string{"/h1/checkpoint", "/h1/purge.gen"} {
 		require.NoError(t, record.Write(x.disk.FS(), "test", x.cfg.Dir+name, x.cfg.identity(), nil))
 	}
-	x.offered(uint64(d.from))
-	x.collect(x.out)
+	x.member().download.request(uint64(d.from), true)
+	x.collect(x.out.Output)
 	x.deliver(x.answers()...)
 	require.Equal(t, before, x.list("/h1"))
 
@@ -256,8 +256,8 @@ func TestStoreCallOutlivesItsDownload(t *testing.T) {
 	x := newDonor(t, copyBase, &memstore.Store{}).newReceiver()
 	x.deliver(x.answers()...)
 	require.NotEmpty(t, x.calls)
-	x.copy.abandonPull()
-	x.copy.pullFrom = x.donor.from
+	x.copier().abandonPull()
+	x.copier().pullFrom = x.donor.from
 	require.Empty(t, x.work())
 	require.NoError(t, x.err)
 }
@@ -281,8 +281,8 @@ func TestLocalSnapshotGetsTheRightMembers(t *testing.T) {
 			source := &fixedExport{point: x.answers()[0].Transfer.Offer.Point}
 			source.point.Bookmarks = slices.Clone(source.point.Bookmarks)
 			change(x, &source.point)
-			x.copy.source = &datadir.Source{Snapshot: source, Term: 1}
-			return x, source, x.beginLocalSnapshot()
+			x.copier().source = &datadir.Source{Snapshot: source, Term: 1}
+			return x, source, x.copier().beginLocalSnapshot()
 		}
 		x, source, err := begin(func(_ *receiver, point *engine.Point) {
 			point.Extra = (&extra{Members: replaced, full: true}).encode(session.NewTable(1))
@@ -306,11 +306,11 @@ func TestLocalSnapshotGetsTheRightMembers(t *testing.T) {
 		// Once the base log has begun, a snapshot must not replace what precedes it.
 		for _, started := range []func(*receiver, *engine.Point){
 			func(x *receiver, _ *engine.Point) {
-				require.NoError(t, x.copy.log.Append(nil, []raftlog.Entry{{Op: 2, Term: 1}}))
+				require.NoError(t, x.copier().jr.Append(nil, []raftlog.Entry{{Op: 2, Term: 1}}))
 			},
 			func(x *receiver, _ *engine.Point) {
-				require.NoError(t, x.dir.BeginBaseLog(2, 1))
-				require.NoError(t, x.openBaseLog())
+				require.NoError(t, x.directory().BeginBaseLog(2, 1))
+				require.NoError(t, x.copier().openBaseLog())
 			},
 		} {
 			x, _, err = begin(started)

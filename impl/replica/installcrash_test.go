@@ -61,15 +61,15 @@ type behind struct {
 // replicas: the op at which the replica purged, if it chose that op itself, and the membership, if
 // a rejoin changes it.
 func (c *cluster) shows(r *Replica) string {
-	f := r.eng.Facts()
-	records, err := r.eng.Read(f.Start, 1<<20)
+	f := r.member().eng.Facts()
+	records, err := r.member().eng.Read(f.Start, 1<<20)
 	require.NoError(c.t, err)
 	if r.cfg.Design == ResetRecord {
 		f.Boundary = 0
 	}
-	s := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(codec.Encode(r.sessions.Entries())))
+	s := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.member().eng.Bookmarks(), string(codec.Encode(r.member().sessions.Entries())))
 	if !c.cfg.Policy.acksBeforeSync() {
-		s += fmt.Sprint(r.group.applied)
+		s += fmt.Sprint(r.member().group.applied)
 	}
 	return s
 }
@@ -83,8 +83,8 @@ func newBehind(t *testing.T, d Design, p Policy) *behind {
 	// Every op is a step of its own, and looked at.
 	note := func() {
 		r := b.replicas[lead-1]
-		if s := b.shows(r); !slices.Contains(b.shown[r.applied], s) {
-			b.shown[r.applied] = append(b.shown[r.applied], s)
+		if s := b.shows(r); !slices.Contains(b.shown[r.member().ops.applied], s) {
+			b.shown[r.member().ops.applied] = append(b.shown[r.member().ops.applied], s)
 		}
 	}
 	note()
@@ -99,7 +99,7 @@ func newBehind(t *testing.T, d Design, p Policy) *behind {
 			b.append(fmt.Sprintf("%d of %d", k, n), "and another one")
 			note()
 			if k%3 == 0 {
-				at := op.Position{Incarnation: 1, Generation: b.replicas[lead-1].eng.Facts().Generation}
+				at := op.Position{Incarnation: 1, Generation: b.replicas[lead-1].member().eng.Facts().Generation}
 				require.Equal(t, op.OK, b.do(&op.Request{Kind: op.StoreBookmark, Key: op.Key{Kind: op.Group, ID: uint32(k % 2)}, At: at}).Code)
 				note()
 			}
@@ -108,12 +108,12 @@ func newBehind(t *testing.T, d Design, p Policy) *behind {
 	s := b.do(&op.Request{Kind: op.Register}).Session
 	note()
 	grow(4, 2)
-	b.was = b.replicas[b.id-1].lastOp()
+	b.was = b.replicas[b.id-1].member().ops.last()
 	b.crash(b.id, false)
 	b.do(&op.Request{Kind: op.Append, Session: s, Sequence: 1, Payloads: []op.Payload{"once"}})
 	note()
 	grow(24, 9)
-	b.last = b.replicas[lead-1].applied
+	b.last = b.replicas[lead-1].member().ops.applied
 	for id := range b.replicas {
 		if id+1 != b.id {
 			b.crash(id+1, false)
@@ -171,7 +171,9 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	seen := len(l.events)
 	if err := l.boot(id); err == nil {
 		l.judge(name)
-		l.reach(name, func() bool { return l.replicas[id-1] == nil || l.whole() && !l.replicas[id-1].upkeep.oldDirs })
+		l.reach(name, func() bool {
+			return l.replicas[id-1] == nil || l.whole() && !l.replicas[id-1].member().download.oldDirs
+		})
 	} else {
 		require.ErrorIs(l.t, err, vfs.ErrCrashed, name)
 	}
@@ -192,7 +194,7 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 // snapshot install, or exactly that from after it.
 func (l *life) judge(name string) {
 	r := l.replicas[l.of.id-1]
-	require.Contains(l.t, l.of.shown[min(r.applied, l.of.last)], l.shows(r), "%s: as of op %d", name, r.applied)
+	require.Contains(l.t, l.of.shown[min(r.member().ops.applied, l.of.last)], l.shows(r), "%s: as of op %d", name, r.member().ops.applied)
 	forgot := l.lost && l.cfg.Policy.acksBeforeSync()
 	if l.other || forgot && r.View().Joining {
 		l.judgeOther(name, r)
@@ -203,12 +205,12 @@ func (l *life) judge(name string) {
 	require.True(l.t, !forgot || moved && r.Report().Journal.Frames == 0, "%s: no suspect", name)
 	l.lost = false
 	if moved {
-		require.Greater(l.t, r.applied, l.of.was, name)
-		require.Greater(l.t, r.jr.First(), l.of.was, name)
+		require.Greater(l.t, r.member().ops.applied, l.of.was, name)
+		require.Greater(l.t, r.member().ops.jr.First(), l.of.was, name)
 		l.switched = true
 		return
 	}
-	require.LessOrEqual(l.t, r.applied, l.of.was, name)
+	require.LessOrEqual(l.t, r.member().ops.applied, l.of.was, name)
 	require.False(l.t, l.committed, "%s: the old state is back after the install was committed", name)
 	require.False(l.t, l.switched, "%s: the old state is back after the new one was seen", name)
 }
@@ -221,15 +223,15 @@ func (l *life) judgeOther(name string, r *Replica) {
 		require.True(l.t, r.View().Joining, name)
 	}
 	if r.View().Joining {
-		reason, _ := transfer.Refused(r.senderStanding().Check())
+		reason, _ := transfer.Refused(r.member().supplier().standing.Check())
 		require.Equal(l.t, transfer.Suspect, reason, name)
-		require.False(l.t, r.raft.leading, name)
+		require.False(l.t, r.member().raft.leading, name)
 		l.of.suspects++
 	}
 	if !l.other {
 		require.Positive(l.t, l.count(l.of.id, observe.Rejoin, ""), name)
-		require.EqualValues(l.t, engine.Bootstrap, r.applied, name)
-		kept := r.dir.Member
+		require.EqualValues(l.t, engine.Bootstrap, r.member().ops.applied, name)
+		kept := r.directory().Member
 		moved := datadir.FromTransfer(kept.Kept)
 		require.Equal(l.t, moved, kept.KeptLog.Last > l.of.was, "%s: %q holds op %d", name, kept.Kept, kept.KeptLog.Last)
 		require.Equal(l.t, evidence.Counts, kept.KeptLog.Worth(), name)

@@ -44,7 +44,7 @@ func TestInstallFails(t *testing.T) {
 			require.NoError(t, c.boot(id), rule)
 			c.reach(rule+": everything is everywhere", c.whole)
 			c.same()
-			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
+			c.reach("reclaimed", func() bool { return !c.replicas[id-1].member().download.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
 			require.Len(t, names, 2, "%s: %v", rule, names)
@@ -60,7 +60,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 	c.history(5, 0)
 	first := c.leader()
 	id := first%3 + 1
-	promised := c.replicas[id-1].jr.State()
+	promised := c.replicas[id-1].member().ops.jr.State()
 	c.crash(id, false)
 	c.crash(first, false)
 	require.NoError(t, c.boot(first))
@@ -68,7 +68,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 	c.history(30, 0)
 	require.NoError(t, c.boot(id))
 	lead := c.leader()
-	c.replicas[id-1].offered(uint64(lead))
+	c.replicas[id-1].member().download.request(uint64(lead), true)
 	for range 1000 {
 		if c.count(id, observe.CommitInstall, "") > 0 {
 			break
@@ -76,7 +76,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 		c.now += 10
 		for k := range c.replicas {
 			c.step(k+1, Input{Tick: true})
-			for c.replicas[k].hasWork() {
+			for c.replicas[k].mode.hasWork() {
 				c.step(k+1, Input{Work: true})
 			}
 		}
@@ -89,12 +89,12 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 		}
 	}
 	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
-	now := c.replicas[id-1].jr.State()
-	require.Equal(t, c.replicas[lead-1].jr.State().Term, now.Term)
+	now := c.replicas[id-1].member().ops.jr.State()
+	require.Equal(t, c.replicas[lead-1].member().ops.jr.State().Term, now.Term)
 	require.Greater(t, now.Term, promised.Term)
 	require.NotZero(t, promised.Vote)
 	require.Zero(t, now.Vote)
-	require.NoError(t, c.replicas[id-1].report.Suspect)
+	require.NoError(t, c.replicas[id-1].Report().Suspect)
 	c.reach("everything is everywhere", c.whole)
 	c.same()
 }
@@ -113,15 +113,15 @@ func TestLateDrop(t *testing.T) {
 		c.step(lead, Input{Message: &Message{From: int(member), To: lead, Incarnation: 1, Member: member, Transfer: &transfer.Message{Drop: &transfer.Drop{Offer: offer}}}})
 	}
 	drop(m.ID() + 1)
-	require.True(t, r.offers.sender.Holds(member))
+	require.True(t, r.member().offers.sender.Holds(member))
 	drop(m.ID())
-	require.False(t, r.offers.sender.Holds(member))
+	require.False(t, r.member().offers.sender.Holds(member))
 }
 
 // offerTo makes r offer a snapshot to the given member.
 func (r *Replica) offerTo(member uint64) (*transfer.Manifest, error) {
-	if err := r.serveSnapshot(&Message{From: int(member), Member: member}, &transfer.Request{}); err != nil {
+	if err := r.member().serveSnapshot(&Message{From: int(member), Member: member, Transfer: &transfer.Message{Request: &transfer.Request{}}}); err != nil {
 		return nil, err
 	}
-	return r.offers.sender.Manifest(member), nil
+	return r.member().offers.sender.Manifest(member), nil
 }

@@ -103,7 +103,7 @@ func TestOnePurgeIsOutstanding(t *testing.T) {
 		for range 3 {
 			c.step(lead, Input{Tick: true})
 		}
-		require.LessOrEqual(t, int(c.replicas[lead-1].jr.Last()), 3, "one proposal in the log")
+		require.LessOrEqual(t, int(c.replicas[lead-1].member().ops.jr.Last()), 3, "one proposal in the log")
 	}
 	c.settle()
 	require.Equal(t, []op.Generation{1, 2, 3, 4, 5, 6}, c.purges())
@@ -136,7 +136,7 @@ func TestReconcilerSurvivesLeaderChanges(t *testing.T) {
 		require.Equal(t, "ok i1:g3:0 b", c.first(), "after %d steps", cut)
 		for _, r := range c.replicas {
 			require.EqualValues(t, 3, r.View().Facts.Generation)
-			require.Empty(t, r.purger.Intents())
+			require.Empty(t, r.Intents())
 		}
 		require.LessOrEqual(t, proposals(c.events), 2, "one of each leader")
 	}
@@ -169,13 +169,13 @@ func TestHoldOfAdmission(t *testing.T) {
 			c.ask(&op.Request{Kind: op.DeleteBookmark, Key: key}),
 			c.ask(&op.Request{Kind: op.Poll, Strategy: op.First, Max: 1, AutoCommit: true, Key: key}),
 		}
-		last := c.replicas[0].jr.Last()
+		last := c.replicas[0].member().ops.jr.Last()
 		c.step(1, Input{Work: true}) // writes what was proposed
 		if hold {
-			require.Equal(t, last+1, c.replicas[0].jr.Last(), "the purge alone")
-			require.Len(t, c.replicas[0].proposer.held, 4)
+			require.Equal(t, last+1, c.replicas[0].member().ops.jr.Last(), "the purge alone")
+			require.Len(t, c.replicas[0].member().proposer.held, 4)
 		} else {
-			require.Equal(t, last+5, c.replicas[0].jr.Last())
+			require.Equal(t, last+5, c.replicas[0].member().ops.jr.Last())
 		}
 		register := c.ask(&op.Request{Kind: op.Register})
 		c.settle()
@@ -212,5 +212,5 @@ func TestHeldRequestsAreRefusedWhenTheLeadIsLost(t *testing.T) {
 		c.step(lead, Input{Work: true})
 	}
 	require.Equal(t, op.NotLeader, c.answers[token].Code)
-	require.Empty(t, c.replicas[lead-1].proposer.held)
+	require.Empty(t, c.replicas[lead-1].member().proposer.held)
 }

@@ -23,7 +23,7 @@ func TestNoCheckpointOfAVersionThatIsGone(t *testing.T) {
 	for r.View().Agreeing {
 		c.step(1, Input{Work: true, Job: Agree})
 	}
-	for r.applied < first {
+	for r.member().ops.applied < first {
 		c.step(1, Input{Work: true, Job: ApplyOne})
 	}
 	c.events = nil
@@ -38,5 +38,5 @@ func TestNoCheckpointOfAVersionThatIsGone(t *testing.T) {
 // stored sets a consumer's bookmark, and returns the number of the op that stored it.
 func (c *cluster) stored(id uint32, at op.Offset) op.Number {
 	c.do(&op.Request{Kind: op.StoreBookmark, Key: op.Key{ID: id}, At: op.Position{Offset: at}, Bare: true})
-	return c.replicas[c.leader()-1].applied
+	return c.replicas[c.leader()-1].member().ops.applied
 }

@@ -50,7 +50,7 @@ func (c *cluster) rejoined() bool {
 
 func voters(r *Replica) []int {
 	var out []int
-	for _, id := range r.node.Members().Voters {
+	for _, id := range r.member().raft.Members().Voters {
 		out = append(out, memberid.Machine(id))
 	}
 	return out
@@ -84,14 +84,14 @@ func TestPowerLossRejoins(t *testing.T) {
 			require.Equal(t, id, memberid.Machine(r.View().Member))
 			c.reach("rejoined", c.rejoined)
 			for _, r := range c.replicas {
-				now := r.node.Members()
+				now := r.member().raft.Members()
 				require.ElementsMatch(t, []int{1, 2, 3}, voters(r))
 				require.Empty(t, now.Learners)
 				require.False(t, now.Has(before))
 			}
 			require.Equal(t, "ok i1:g0:0 "+strings.Join(want, " "), c.first())
 		}
-		require.NotZero(t, c.replicas[0].group.applied.Gone, "checkpoints keep the membership")
+		require.NotZero(t, c.replicas[0].member().group.applied.Gone, "checkpoints keep the membership")
 		for id := 1; id <= 3; id++ { // and a crash of the process takes nothing
 			before := c.replicas[id-1].View().Member
 			c.crash(id, false)
@@ -208,28 +208,28 @@ func TestLateJoin(t *testing.T) {
 		again := func() uint64 {
 			c.crash(id, true)
 			require.NoError(t, c.boot(id))
-			return c.replicas[id-1].dir.Member.ID
+			return c.replicas[id-1].directory().Member.ID
 		}
 		leader := func() *Replica { return c.replicas[lead-1] }
 		first := again()
 		second := again()
-		c.reach("a learner", func() bool { return slices.Contains(leader().node.Members().Learners, second) })
-		require.NotContains(t, leader().node.Members().Voters, second)
+		c.reach("a learner", func() bool { return slices.Contains(leader().member().raft.Members().Learners, second) })
+		require.NotContains(t, leader().member().raft.Members().Voters, second)
 		c.step(lead, Input{Message: &Message{From: id, To: lead, Incarnation: c.replicas[id-1].cfg.Incarnation, Join: first}})
 		c.settle()
-		require.Contains(t, leader().node.Members().Gone, second)
+		require.Contains(t, leader().member().raft.Members().Gone, second)
 		if stale { // an older one that comes back means nothing
 			c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: c.replicas[id-1].cfg.Incarnation, Join: first}})
-			require.Equal(t, second, c.replicas[id-1].dir.Member.ID)
+			require.Equal(t, second, c.replicas[id-1].directory().Member.ID)
 		}
 		c.reach("joined again", c.rejoined)
-		now := leader().node.Members()
+		now := leader().member().raft.Members()
 		require.Len(t, now.Voters, 3)
 		for _, v := range now.Voters {
 			require.NotContains(t, now.Gone, v)
 		}
 		third := c.replicas[id-1]
-		require.NotContains(t, []uint64{first, second}, third.dir.Member.ID)
+		require.NotContains(t, []uint64{first, second}, third.directory().Member.ID)
 		var removed *RemovedError
 		require.ErrorAs(t, third.Report().Suspect, &removed)
 		require.Equal(t, second, removed.Member)
@@ -247,15 +247,15 @@ func TestPromotionInsideASnapshot(t *testing.T) {
 	id := c.leader()%3 + 1
 	c.crash(id, true)
 	require.NoError(t, c.boot(id))
-	member := c.replicas[id-1].dir.Member.ID
+	member := c.replicas[id-1].directory().Member.ID
 	cutOff := func(m *Message) bool {
-		now := leader.node.Members()
-		return m.To == id && (now.Voter(member) || now.Has(member) && leader.group.changeTicks > 0)
+		now := leader.member().raft.Members()
+		return m.To == id && (now.Voter(member) || now.Has(member) && leader.member().group.changeTicks > 0)
 	}
 	for range 300 {
 		c.turn(never, cutOff)
 	}
-	require.Contains(t, leader.node.Members().Voters, member)
+	require.Contains(t, leader.member().raft.Members().Voters, member)
 	require.True(t, c.replicas[id-1].View().Joining)
 
 	c.crash(id, false)
@@ -264,8 +264,8 @@ func TestPromotionInsideASnapshot(t *testing.T) {
 	}
 	require.NoError(t, c.boot(id))
 	c.reach("rejoined", c.rejoined)
-	require.True(t, datadir.FromTransfer(c.replicas[id-1].dir.Member.DataDir))
-	require.False(t, c.replicas[id-1].dir.Member.Joining)
+	require.True(t, datadir.FromTransfer(c.replicas[id-1].directory().Member.DataDir))
+	require.False(t, c.replicas[id-1].directory().Member.Joining)
 }
 
 // A member that was down while another one rejoined later receives the membership change and its
@@ -282,15 +282,15 @@ func TestMissedChangeIsNotForgotten(t *testing.T) {
 	c.reach("rejoined", func() bool { return !c.replicas[lost-1].View().Joining })
 	require.NoError(t, c.boot(down))
 	c.reach("caught up", c.rejoined)
-	want := c.replicas[down-1].node.Members()
+	want := c.replicas[down-1].member().raft.Members()
 	require.NotEmpty(t, want.Gone)
 
 	c.crash(down, false)
 	require.NoError(t, c.boot(down))
-	for c.replicas[down-1].hasWork() {
+	for c.replicas[down-1].mode.hasWork() {
 		c.step(down, Input{Work: true})
 	}
-	require.Equal(t, want, c.replicas[down-1].node.Members())
+	require.Equal(t, want, c.replicas[down-1].member().raft.Members())
 }
 
 // A member that the leader has removed restarts under a new ID. If its base is compacted, it first copies a snapshot.
@@ -311,7 +311,7 @@ func TestRemovedMemberKeepsItsIntentsWhileItCopies(t *testing.T) {
 	r, intents := c.replicas[id-1], []Intent{{Generation: 99}}
 	require.True(t, r.View().Joining)
 	c.step(id, Input{Intents: intents})
-	c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: r.cfg.Incarnation, Join: r.dir.Member.ID}})
+	c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: r.cfg.Incarnation, Join: r.directory().Member.ID}})
 	require.True(t, r.View().Copying)
 	c.reach("a third base", c.copied)
 	require.Equal(t, intents, r.Intents())

@@ -19,7 +19,7 @@ func TestJoinBackDuringSync(t *testing.T) {
 	c.cfg.SyncBeside = true
 	require.NoError(t, c.boot(id))
 	r := c.replicas[id-1]
-	was := r.dir.Member.ID
+	was := r.directory().Member.ID
 
 	var call func() error
 	step := func(in Input) {
@@ -57,8 +57,8 @@ func TestJoinBackDuringSync(t *testing.T) {
 	}
 	removed := Input{Message: &Message{From: lead, To: id, Incarnation: r.cfg.Incarnation, Join: was}}
 	step(removed)
-	require.Equal(t, was, r.dir.Member.ID)
+	require.Equal(t, was, r.directory().Member.ID)
 	step(Input{Sync: &SyncResult{call()}})
 	step(removed)
-	require.NotEqual(t, was, r.dir.Member.ID)
+	require.NotEqual(t, was, r.directory().Member.ID)
 }

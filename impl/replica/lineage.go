@@ -3,8 +3,6 @@ package replica
 import (
 	"fmt"
 
-	"purgelab/impl/internal/raftlog"
-	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/rules"
 	"purgelab/impl/storage/engine"
@@ -28,6 +26,7 @@ import (
 // also converts between Raft indexes, which restart in each incarnation, and op numbers, which
 // continue across incarnations.
 type lineage struct {
+	own   op.Incarnation   // of this replica
 	spans []datadir.Span   // of the base, one per earlier incarnation
 	base  *journal.Journal // ops of the base; nil if there are none
 	shift op.Number        // op number minus raft index
@@ -91,66 +90,42 @@ func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 	return true
 }
 
-// openBase loads, at startup, the log that this incarnation inherited from the previous one, if any.
-func (r *Replica) openBase() error {
-	if r.cfg.Base == nil {
-		return nil
-	}
-	spans, complete, err := r.dir.ReadBase()
+// open loads the log that the incarnation has inherited from the previous one.
+func (l *lineage) open(dir *datadir.Dir) error {
+	spans, complete, err := dir.ReadBase()
 	if err != nil {
 		return err
 	}
 	if !complete {
-		return fmt.Errorf("%s: the base record is missing", r.cfg.Dir)
+		return fmt.Errorf("%s: the base record is missing", dir.Path)
 	}
-	l := r.lineage
 	l.spans, l.shift, l.current = spans, datadir.Shift(spans), spans[0].Incarnation
 	if l.shift > 0 {
-		l.base, err = r.dir.OpenBaseLog(spans)
+		l.base, err = dir.OpenBaseLog(spans)
 	}
 	return err
-}
-
-// lastOp returns the number of the last op in this replica's log.
-func (r *Replica) lastOp() op.Number { return r.lineage.opOf(r.jr.Last()) }
-
-// entries reads the committed log entries in the op range [from, to). It may return only a prefix
-// of the range, but at least one entry.
-func (r *Replica) entries(from, to op.Number) ([]raftlog.Entry, error) {
-	l := r.lineage
-	if last := l.baseLast(); from <= last && l.base != nil {
-		return l.base.Entries(from, min(to, last+1), applyBytes)
-	}
-	es, err := r.jr.Entries(from-l.shift, to-l.shift, applyBytes)
-	if l.shift > 0 {
-		for i := range es {
-			es[i].Op += l.shift
-		}
-	}
-	return es, err
 }
 
 // advanceLineage tracks the current incarnation while the replica replays the logs of earlier ones.
 // When replay reaches the end of one incarnation's ops, it switches to the next, and records which
 // messages the two are sure to share.
-func (r *Replica) advanceLineage() {
-	l := r.lineage
+func (l *opLog) advanceLineage(eng engine.Engine, trace *tracer) {
 	for k := len(l.starts); k < len(l.spans); k++ {
-		s, f := l.spans[k], r.eng.Facts()
-		if l.agreed == nil && r.applied >= s.Agreed {
+		s, f := l.spans[k], eng.Facts()
+		if l.agreed == nil && l.applied >= s.Agreed {
 			l.agreed = &op.Position{Incarnation: s.Incarnation, Generation: f.Generation, Offset: f.End}
 		}
-		if r.applied < s.Last {
+		if l.applied < s.Last {
 			return
 		}
-		next := r.cfg.Incarnation
+		next := l.own
 		if k+1 < len(l.spans) {
 			next = l.spans[k+1].Incarnation
 		}
 		l.starts = append(l.starts, incarnationStart{Incarnation: next, Agreed: *l.agreed})
 		l.current, l.agreed = next, nil
 		if s.Last < l.baseLast() {
-			r.traceStart(&l.starts[k])
+			trace.incarnation(&l.starts[k], l.applied)
 		}
 	}
 }
@@ -159,34 +134,35 @@ func (r *Replica) advanceLineage() {
 // this incarnation. The event must wait for a commit, because only that proves that a majority has
 // copied the previous incarnation's log. Directly preceding incarnations that never committed an op
 // get their events now too.
-func (r *Replica) announceIncarnation(n op.Number) {
-	l := r.lineage
+func (l *opLog) announceIncarnation(n op.Number, trace *tracer) {
 	if l.announced || n <= l.baseLast() {
 		return
 	}
 	l.announced = true
 	for k := range l.spans {
 		if l.spans[k].Last == l.baseLast() {
-			r.traceStart(&l.starts[k])
+			trace.incarnation(&l.starts[k], l.applied)
 		}
 	}
 }
 
-func (r *Replica) traceStart(s *incarnationStart) {
-	kind := ""
-	if s.Incarnation == r.cfg.Incarnation && r.cfg.Base.Forced {
-		kind = "forced"
+// traceStartsAtSnapshot emits the NewIncarnation trace event if the replica starts from a snapshot that
+// ends at an earlier incarnation's last op. Applying that op normally emits the event, but this replica
+// never applies it. Another replica may have emitted the event too, so it may be a duplicate.
+func (l *opLog) traceStartsAtSnapshot(trace *tracer) {
+	for k := range l.starts {
+		if last := l.spans[k].Last; last == l.applied && last < l.baseLast() {
+			trace.incarnation(&l.starts[k], l.applied)
+		}
 	}
-	r.emit(observe.Event{Action: observe.NewIncarnation, Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
 }
 
 // inheritedEngine wraps the storage engine so that replaying an earlier incarnation's ops gives the
-// same results as it did originally. The engine labels all its data with the replica's incarnation
-// (the field owner). The wrapper substitutes the incarnation whose ops are being applied.
+// same results as it did originally. The engine labels all its data with the replica's incarnation.
+// The wrapper substitutes the incarnation whose ops are being applied.
 type inheritedEngine struct {
 	engine.Engine
 	lineage *lineage
-	owner   op.Incarnation
 }
 
 // Facts returns the storage engine's summary of the partition, such as its offsets and generation,
@@ -222,7 +198,7 @@ func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 // relabelled with that one first.
 func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
 	if eff.Kind == engine.Store {
-		eff.Position.Incarnation = e.owner
+		eff.Position.Incarnation = e.lineage.own
 	}
 	return e.Engine.Apply(n, eff)
 }

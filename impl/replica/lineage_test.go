@@ -77,13 +77,13 @@ func TestReplayOfTheBase(t *testing.T) {
 	require.NoError(t, c.boot(1))
 	r := c.replicas[0]
 	seen := map[op.Incarnation]bool{}
-	for r.applied < r.lineage.baseLast() {
-		require.False(t, r.View().Serving, r.applied)
+	for r.member().ops.applied < r.member().ops.baseLast() {
+		require.False(t, r.View().Serving, r.member().ops.applied)
 		c.step(1, Input{Request: &Request{Op: &op.Request{Kind: op.Append}}})
 		require.Equal(t, op.NotReady, c.answers[0].Code)
 		c.step(1, Input{Work: true, Job: ApplyOne})
-		if at, found := r.eng.Bookmark(op.Key{Kind: op.Group}); found {
-			require.Equal(t, r.eng.Facts().Incarnation, at.Incarnation)
+		if at, found := r.member().eng.Bookmark(op.Key{Kind: op.Group}); found {
+			require.Equal(t, r.member().eng.Facts().Incarnation, at.Incarnation)
 			seen[at.Incarnation] = true
 		} else {
 			require.Zero(t, at)
@@ -96,9 +96,9 @@ func TestReplayOfTheBase(t *testing.T) {
 func TestEntriesAcrossIncarnations(t *testing.T) {
 	c := thirdIncarnation(t, false)
 	r := c.replicas[c.leader()-1]
-	for from := journal.Bootstrap + 1; from <= r.lastOp(); from++ {
-		for to := from + 1; to <= r.lastOp()+1; to++ {
-			entries, err := r.entries(from, to)
+	for from := journal.Bootstrap + 1; from <= r.member().ops.last(); from++ {
+		for to := from + 1; to <= r.member().ops.last()+1; to++ {
+			entries, err := r.member().ops.entries(from, to)
 			require.NoError(t, err)
 			require.Equal(t, from, entries[0].Op)
 			require.Less(t, entries[len(entries)-1].Op, to)
@@ -110,7 +110,9 @@ func TestEntriesAcrossIncarnations(t *testing.T) {
 func TestLeaderOfALaterIncarnationWaitsForItsOwnOp(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.inherit(50)
-	leads := func() bool { return slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.raft.leading }) }
+	leads := func() bool {
+		return slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.member().raft.leading })
+	}
 	for !leads() {
 		c.turn(leads, none)
 	}

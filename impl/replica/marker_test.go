@@ -25,7 +25,7 @@ func unmatched(t *testing.T, n int, change func(*Config), g op.Generation) (c *c
 		c.purge(g - 1)
 	}
 	r := c.replicas[id-1]
-	m := purge.Marker{State: purge.Begun, Generation: g, Before: g - 1, Incarnation: 1, Boundary: r.lastOp()}
+	m := purge.Marker{State: purge.Begun, Generation: g, Before: g - 1, Incarnation: 1, Boundary: r.member().ops.last()}
 	cfg := r.cfg
 	c.crash(id, false)
 	require.NoError(t, purge.Write(c.disks[id-1].FS(), "p0", cfg.identity(), m))
@@ -51,8 +51,8 @@ func TestUnmatchedBoundary(t *testing.T) {
 			require.Equal(t, at, u.Marker.Boundary)
 			require.Equal(t, map[op.Generation]string{3: "append", 4: fmt.Sprintf("a checkpoint of op %d", at)}[g], u.Got)
 			require.True(t, r.View().Joining)
-			require.Equal(t, id, memberid.Machine(r.dir.Member.ID))
-			require.NotEqual(t, uint64(id), r.dir.Member.ID)
+			require.Equal(t, id, memberid.Machine(r.directory().Member.ID))
+			require.NotEqual(t, uint64(id), r.directory().Member.ID)
 			c.reach("rejoined", c.whole)
 			require.Equal(t, compacted, c.count(id, observe.CommitInstall, "") > 0)
 			c.same()

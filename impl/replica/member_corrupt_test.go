@@ -46,13 +46,13 @@ func TestRottenMemberRecord(t *testing.T) {
 	for name := range switchDataDir {
 		t.Run(name, func(t *testing.T) {
 			c, id := moved(t, name)
-			dataDir := c.replicas[id-1].dir.Member.DataDir
+			dataDir := c.replicas[id-1].directory().Member.DataDir
 			require.Equal(t, name, dataDir[:1])
 			c.append("b", "c")
 			c.append("d")
 			acked := c.records()
-			require.NoError(t, c.replicas[id-1].jr.Sync())
-			last := datadir.LogOf(c.replicas[id-1].jr).Evidence(evidence.Readable)
+			require.NoError(t, c.replicas[id-1].member().ops.jr.Sync())
+			last := datadir.LogOf(c.replicas[id-1].member().ops.jr).Evidence(evidence.Readable)
 			for i := range c.disks {
 				c.crash(i+1, true)
 			}
@@ -64,7 +64,7 @@ func TestRottenMemberRecord(t *testing.T) {
 			require.ErrorContains(t, r.Report().Suspect, "p0/member")
 			require.Equal(t, last, r.Standing().Evidence)
 			require.True(t, r.Standing().Copied, "it may have been joining")
-			require.Equal(t, dataDir, r.dir.Member.Kept)
+			require.Equal(t, dataDir, r.directory().Member.Kept)
 			require.Equal(t, id, c.begin(), "nobody else has all of it")
 			c.reach("a base everywhere", c.copied)
 			c.elect()
@@ -80,9 +80,9 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 	for name := range switchDataDir {
 		t.Run(name, func(t *testing.T) {
 			c, id := moved(t, name)
-			require.Equal(t, name, c.replicas[id-1].dir.Member.DataDir[:1])
+			require.Equal(t, name, c.replicas[id-1].directory().Member.DataDir[:1])
 			acked := c.records()
-			last := datadir.LogOf(c.replicas[id-1].jr).Evidence(evidence.Readable)
+			last := datadir.LogOf(c.replicas[id-1].member().ops.jr).Evidence(evidence.Readable)
 			for i := range c.replicas {
 				c.step(i+1, Input{Seal: true})
 			}
@@ -130,7 +130,7 @@ func TestSealedShowsWhatIsThere(t *testing.T) {
 	c.append("a", "b")
 	c.append("c")
 	for _, r := range c.replicas {
-		require.NoError(t, r.jr.Sync())
+		require.NoError(t, r.member().ops.jr.Sync())
 	}
 	c.powerLoss()
 	before := c.replicas[0].Standing().Evidence

@@ -26,7 +26,7 @@ func TestKeptLogOfAnOldMemberRecordIsACopy(t *testing.T) {
 	require.False(t, current.Copied)
 	require.Equal(t, current, restart(false), "a record of the current version is believed")
 
-	fs, identity := c.disks[0].FS(), c.replicas[0].dir.Identity
+	fs, identity := c.disks[0].FS(), c.replicas[0].directory().Identity
 	version2, _, err := record.Read(fs, "p0/member", identity)
 	require.NoError(t, err)
 	version1, found := codec.CutVersion2(version2)

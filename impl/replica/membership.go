@@ -9,6 +9,7 @@ import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/internal/memberid"
 	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
@@ -33,13 +34,19 @@ const changeTimeoutTicks = 200
 
 // membership is the replica's view of the members of its Raft group.
 type membership struct {
+	cfg   *Config
+	dir   *datadir.Dir // its member record says whether this member is joining
+	raft  *raftState
+	out   *outbox
+	log   *logger
+	trace *tracer
+
 	applied consensus.Membership // as of the last applied op; checkpoints store it
 	changed bool                 // applied may differ from Config.Members
 	ahead   []consensus.Changed  // changes that are in force but not yet applied
 
 	// On a joiner.
-	joining      bool // this member is not a voter yet
-	joinDelay    int  // ticks until the next Join
+	joinDelay    int // ticks until the next Join
 	joinAttempts int
 
 	// On a leader: ticks for which a proposed change may still take effect.
@@ -63,113 +70,76 @@ func (c *Config) initialMembers() (m consensus.Membership) {
 	return m
 }
 
-func (r *Replica) tickMembership() {
-	r.group.changeTicks = max(0, r.group.changeTicks-1)
-	if r.group.joining {
-		r.joinGroup()
+func (g *membership) tick() {
+	g.changeTicks = max(0, g.changeTicks-1)
+	if g.dir.Member.Joining {
+		g.join()
 	}
 }
 
-// joinGroup periodically asks to be added to the Raft group. It sends the request to every other
+// join periodically asks to be added to the Raft group. It sends the request to every other
 // machine and repeats it, because there may be no leader yet.
-func (r *Replica) joinGroup() {
-	g := &r.group
-	if g.joinDelay--; g.joinDelay > 0 {
+func (g *membership) join() {
+	g.joinDelay--
+	if g.joinDelay > 0 {
 		return
 	}
 	g.joinDelay = consensus.JoinPause(g.joinAttempts)
 	g.joinAttempts++
-	r.defectJoinOnce()
-	for _, to := range r.cfg.Members {
-		if to != r.cfg.ID {
-			r.send(to, Message{Join: r.dir.Member.ID})
+	g.defectJoinOnce()
+	for _, to := range g.cfg.Members {
+		if to != g.cfg.ID {
+			g.out.send(to, Message{Join: g.dir.Member.ID})
 		}
 	}
 }
 
-// receiveJoin handles a request to join the Raft group. That is either another machine's request,
-// or this replica's own, which the leader sends back to refuse it.
-func (r *Replica) receiveJoin(id uint64) error {
-	if memberid.Machine(id) != r.cfg.ID {
-		r.admitMember(id)
-		return nil
-	}
-	if !r.group.joining || id != r.dir.Member.ID {
-		return nil
-	}
-	if r.raft.stage == syncing {
-		return nil // the journal is in use; the next Join is echoed too
-	}
-	r.abandonFetch()
-	if err := r.Release(); err != nil {
-		return err
-	}
-	if r.cfg.Sink != nil { // in the trace, starting again from the disk is a process crash
-		r.cfg.Sink.Observe(observe.Event{Action: observe.ProcessCrash, Time: r.now, Replica: r.cfg.ID, Partition: r.cfg.Partition})
-	}
-	s := r.restart()
-	s.cfg.Damaged = &RemovedError{id}
-	next, err := s.open()
-	if err != nil {
-		return err
-	}
-	next.cfg.Damaged = nil
-	r.replaceWith(next)
-	return nil
-}
-
-// admitMember makes the leader propose the next membership change for a joining member: first to
+// admit makes the leader propose the next membership change for a joining member: first to
 // add it as a learner, and then, once it has caught up, to make it a voter. It proposes nothing
 // while another change is in progress.
-func (r *Replica) admitMember(id uint64) {
-	now := r.node.Members()
-	if !r.readyToLead() {
+func (g *membership) admit(id uint64) {
+	if slices.Contains(g.raft.Members().Gone, id) {
+		g.out.send(memberid.Machine(id), Message{Join: id})
 		return
 	}
-	machine := memberid.Machine(id)
-	if slices.Contains(now.Gone, id) {
-		r.send(machine, Message{Join: id})
+	c, due := g.raft.Admission(id)
+	if !due || g.changeTicks > 0 {
 		return
 	}
-	c, due := r.node.Admission(id)
-	if !due || r.group.changeTicks > 0 {
+	if err := g.raft.ProposeChange(c); err != nil {
+		g.log.failure(hclog.Debug, "membership change rejected", err)
 		return
 	}
-	if err := r.node.ProposeChange(c); err != nil {
-		r.logError(hclog.Debug, "membership change rejected", err)
-		return
-	}
-	r.group.changeTicks = changeTimeoutTicks
+	g.changeTicks = changeTimeoutTicks
 }
 
-// membershipChanged records the membership changes that Raft has just put into force, and ends this
-// replica's join if one of them makes it a voter.
-func (r *Replica) membershipChanged(changes []consensus.Changed) error {
+// change records the membership changes that Raft has just put into force. It reports whether one of them has ended
+// this replica's join.
+func (g *membership) change(changes []consensus.Changed, l *lineage) (joined bool, err error) {
 	for _, ch := range changes {
-		ch.Op = r.lineage.opOf(ch.Op)
-		r.group.ahead, r.group.changeTicks = append(r.group.ahead, ch), 0
-		r.emit(observe.Event{Action: observe.ChangeMembers, Op: ch.Op, Count: len(ch.Members.Voters)})
-		joined, err := r.checkJoined(ch.Members)
+		ch.Op = l.opOf(ch.Op)
+		g.ahead, g.changeTicks = append(g.ahead, ch), 0
+		g.trace.emit(observe.Event{Action: observe.ChangeMembers, Op: ch.Op, Count: len(ch.Members.Voters)})
+		now, err := g.checkJoined(ch.Members)
 		if err != nil {
-			return err
+			return joined, err
 		}
-		if joined {
-			r.emit(observe.Event{Action: observe.Joined, Op: ch.Op})
+		if now {
+			joined = true
+			g.trace.emit(observe.Event{Action: observe.Joined, Op: ch.Op})
 		}
 	}
-	return nil
+	return joined, nil
 }
 
 // checkJoined records that this replica has finished joining its Raft group, if membership m makes
 // it a voter.
-func (r *Replica) checkJoined(m consensus.Membership) (joined bool, err error) {
-	if !r.group.joining || !m.Voter(r.dir.Member.ID) || m.Joint() {
+func (g *membership) checkJoined(m consensus.Membership) (joined bool, err error) {
+	if !g.dir.Member.Joining || !m.Voter(g.dir.Member.ID) || m.Joint() {
 		return false, nil
 	}
-	if err := r.dir.MarkJoined(); err != nil {
-		return false, fmt.Errorf("record that member %x has joined: %w", r.dir.Member.ID, err)
+	if err := g.dir.MarkJoined(); err != nil {
+		return false, fmt.Errorf("record that member %x has joined: %w", g.dir.Member.ID, err)
 	}
-	r.group.joining = false
-	r.sweepStore()
 	return true, nil
 }

@@ -42,10 +42,15 @@ func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	c.crash(1, false)
 	openOn := func(loadFrom, fs vfs.FS) (*Replica, error) {
 		cfg.FS = loadFrom
-		s := startup{cfg: cfg, dir: cfg.directory()}
+		r, s := newReplica(cfg)
 		require.NoError(t, s.dir.Load())
 		s.cfg.FS, s.dir.FS = fs, fs
-		return s.openMember()
+		m, err := s.openMember()
+		if err != nil {
+			return nil, err
+		}
+		r.enter(m)
+		return r, nil
 	}
 	failed := 0
 	for nth := 1; nth <= 30; nth++ {

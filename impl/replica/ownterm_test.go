@@ -21,9 +21,9 @@ func TestReadOfALoneLeaderWaitsForItsOwnTerm(t *testing.T) {
 	set := c.rules(1, "fail-before label=segment times=0") // so that it stays so for a while
 	require.NoError(t, c.boot(1))
 	require.Zero(t, c.replicas[0].View().Facts.End, "nothing of it is materialized yet")
-	for !c.replicas[0].raft.leading {
+	for !c.replicas[0].member().raft.leading {
 		c.step(1, Input{Tick: true})
-		if !c.replicas[0].raft.leading { // its vote for itself must be durable first
+		if !c.replicas[0].member().raft.leading { // its vote for itself must be durable first
 			c.step(1, Input{Work: true})
 		}
 	}
@@ -45,7 +45,7 @@ func TestReadContextsAreOfOneBoot(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	seen := map[uint64]bool{}
 	for range 8 {
-		base := c.replicas[0].reads.base
+		base := c.replicas[0].member().reads.base
 		require.Zero(t, base&0xffffffff, "the low half counts")
 		require.NotZero(t, base)
 		require.False(t, seen[base])

@@ -93,5 +93,5 @@ func TestOneSyncForMany(t *testing.T) {
 		require.Equal(t, op.OK, c.answers[token].Code)
 	}
 	require.Equal(t, 1, syncs)
-	require.Equal(t, c.replicas[0].jr.Last(), c.replicas[0].jr.Synced())
+	require.Equal(t, c.replicas[0].member().ops.jr.Last(), c.replicas[0].member().ops.jr.Synced())
 }

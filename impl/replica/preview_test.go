@@ -50,15 +50,15 @@ func (g *randomOps) commit(n int) {
 	r := g.replicas[0]
 	for range n {
 		g.now += 10
-		r.now = g.now
+		r.out.now = g.now
 		req := g.next()
-		_, err := r.propose(req)
+		_, err := r.member().propose(req)
 		require.NoError(g.t, err)
-		for r.hasConsensusWork() {
+		for r.member().raft.hasWork() {
 			g.step(1, Input{Work: true, Job: Agree})
 		}
 		if req.Kind == op.Register {
-			g.sessions = append(g.sessions, op.Session(r.lastOp()))
+			g.sessions = append(g.sessions, op.Session(r.member().ops.last()))
 		}
 	}
 }
@@ -82,16 +82,16 @@ func TestPreviewEqualsApplying(t *testing.T) {
 		g, r := &randomOps{cluster: c, rand: rand.New(rand.NewPCG(seed, 0))}, c.replicas[0]
 		g.commit(15)
 		c.settle()
-		before := r.discardedUpTo()
+		before := r.member().disk.discardedUpTo()
 		polls = nil
 		g.commit(30)
-		d, settled, err := r.previewJournal()
+		d, settled, err := r.member().previewJournal()
 		require.NoError(t, err)
 
 		c.settle()
-		require.Equal(t, r.lastOp(), r.applied)
-		require.Equal(t, r.eng.Facts().Settled, settled, "seed %d", seed)
-		if after := r.discardedUpTo(); before.Below(after) {
+		require.Equal(t, r.member().ops.last(), r.member().ops.applied)
+		require.Equal(t, r.member().eng.Facts().Settled, settled, "seed %d", seed)
+		if after := r.member().disk.discardedUpTo(); before.Below(after) {
 			require.Equal(t, after, d.Cut, "seed %d", seed)
 			cuts++
 		} else {

@@ -18,33 +18,33 @@ var errTooManyProducers = errors.New("the partition remembers too many recent id
 
 // screenBatch keeps a batch of an idempotent producer out of the log if the session table might append it a
 // second time, or would have to forget a recent producer for it. It reports whether it has answered q.
-func (r *Replica) screenBatch(q Request) (answered bool) {
-	b, p := q.Op.Batch, &r.proposer
+func (m *member) screenBatch(q Request) (answered bool) {
+	b, p := q.Op.Batch, &m.proposer
 	if !session.MayBegin(b) {
-		return r.sessions.HasRecord(b.Producer) && r.answerRetry(q)
+		return m.sessions.HasRecord(b.Producer) && m.answerRetry(q)
 	}
-	if unapplied := int(r.lastOp()-r.applied) + len(p.pending); !r.sessions.MayEvict(unapplied) {
+	if unapplied := int(m.ops.last()-m.ops.applied) + len(p.pending); !m.sessions.MayEvict(unapplied) {
 		return false
 	}
 	// The table and the pending proposals must account for every op that can precede the batch.
-	if !r.readyToLead() || p.lastTaken > r.applied {
-		r.refuse(q.Token, op.NotReady)
+	if !m.readyToLead() || p.lastTaken > m.ops.applied {
+		m.answers.refuse(q.Token, op.NotReady)
 		return true
 	}
-	if r.answerRetry(q) {
+	if m.answerRetry(q) {
 		return true
 	}
 	ahead, inFlight := p.pendingProducers(b.Producer)
-	switch status, reply := r.sessions.Recall(q.Op); {
-	case inFlight && len(p.pending) >= r.cfg.Sessions: // the table may append a copy, and evict its producer again
-		r.refuse(q.Token, op.Transient)
+	switch status, reply := m.sessions.Recall(q.Op); {
+	case inFlight && len(p.pending) >= m.cfg.Sessions: // the table may append a copy, and evict its producer again
+		m.answers.refuse(q.Token, op.Transient)
 	case inFlight && status == session.Rejected: // the pending batches may close the gap
-		r.refuse(q.Token, op.Transient)
+		m.answers.refuse(q.Token, op.Transient)
 	case status == session.Rejected:
-		r.answer(q.Token, reply, 0)
-	case !r.sessions.HasRoom(b.Producer, ahead, op.Timestamp(r.now)):
-		r.warnRetry("refusing new producers", errTooManyProducers)
-		r.refuse(q.Token, op.Transient)
+		m.answers.reply(q.Token, reply, 0)
+	case !m.sessions.HasRoom(b.Producer, ahead, op.Timestamp(m.out.now)):
+		m.log.warnRetry("refusing new producers", errTooManyProducers)
+		m.answers.refuse(q.Token, op.Transient)
 	default:
 		return false
 	}
@@ -52,10 +52,10 @@ func (r *Replica) screenBatch(q Request) (answered bool) {
 }
 
 // answerRetry answers a producer's batch if it has already been applied, and reports whether it did.
-func (r *Replica) answerRetry(q Request) bool {
-	status, reply := r.sessions.Recall(q.Op)
+func (m *member) answerRetry(q Request) bool {
+	status, reply := m.sessions.Recall(q.Op)
 	if status == session.Retry {
-		r.answerOnceStored(unsentAnswer{Answer: Answer{Token: q.Token, Reply: reply}, needs: r.applied, append: true})
+		m.answers.sendOnceStored(unsentAnswer{Answer: Answer{Token: q.Token, Reply: reply}, needs: m.ops.applied, append: true})
 	}
 	return status == session.Retry
 }

@@ -1,20 +1,28 @@
 package replica
 
 import (
+	"slices"
+
 	"purgelab/impl/consensus"
 	"purgelab/impl/replica/internal/session"
 	"purgelab/model/op"
 )
 
 // Members returns the membership as of the last applied op. The caller must not modify it.
-func (r *Replica) Members() consensus.Membership { return r.group.applied }
+func (r *Replica) Members() consensus.Membership {
+	if m := r.member(); m != nil {
+		return m.group.applied
+	}
+	return consensus.Membership{}
+}
 
 // Vote returns the term and the vote that the journal holds. The vote is a member ID, or 0.
 func (r *Replica) Vote() (term, member uint64) {
-	if !r.running() {
+	m := r.member()
+	if m == nil {
 		return 0, 0
 	}
-	s := r.jr.State()
+	s := m.ops.jr.State()
 	return s.Term, s.Vote
 }
 
@@ -22,10 +30,11 @@ func (r *Replica) Vote() (term, member uint64) {
 // callback gets its ID, and the sequence number, reply and op number of its last write. Sessions
 // reports whether the session table is full.
 func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.Reply, used op.Number)) (full bool) {
-	if !r.running() {
+	m := r.member()
+	if m == nil {
 		return false
 	}
-	entries := r.sessions.Entries()
+	entries := m.sessions.Entries()
 	for _, e := range entries {
 		each(e.ID, e.Sequence, &e.Reply, e.LastUsed)
 	}
@@ -40,20 +49,10 @@ type ProducerBatch = session.Batch
 // producer, the callback gets its ID, its epoch, its recent batches (oldest first) and the op of
 // the last batch. Replica.Sessions also lists these producers, with session ID 0.
 func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerBatch, used op.Number)) {
-	if r.running() {
-		r.sessions.Producers(each)
+	if m := r.member(); m != nil {
+		m.sessions.Producers(each)
 	}
 }
 
 // Intents returns the committed purge requests that the replica knows of and has not completed.
-func (r *Replica) Intents() (list []Intent) {
-	switch {
-	case r.running():
-		for _, in := range r.purger.Intents() {
-			list = append(list, Intent(in))
-		}
-	case r.copy != nil:
-		list = append(list, r.copy.intents...)
-	}
-	return list
-}
+func (r *Replica) Intents() []Intent { return slices.Clone(r.intents) }

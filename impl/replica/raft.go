@@ -4,14 +4,16 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/internal/memberid"
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
-// raftState is what the replica tracks about its raft node and the current batch of raft work.
+// raftState is the replica's raft node, and what the replica tracks about it and about the current batch of raft work.
 type raftState struct {
+	*consensus.Node        // a skip replaces it
+	id              uint64 // of this member
+
 	// At most one batch is between Ready and Advance.
 	batch consensus.Batch
 	stage stage
@@ -34,104 +36,102 @@ const (
 	syncing              // the caller is running Output.Sync
 )
 
-func (r *Replica) receiveRaft(m *Message) {
-	if !r.noteSpace(m.Raft) {
+func (s *raftState) hasWork() bool { return s.stage == written || s.stage == idle && s.HasReady() }
+
+// settled reports whether the journal has everything that Raft has accepted, and no fsync is running.
+func (s *raftState) settled() bool { return s.stage == idle && !s.HasReady() }
+
+func (m *member) receiveRaft(from *Message) {
+	msg := from.Raft
+	if !m.followers.noteResponse(msg) {
 		return
 	}
-	taken := m.Raft
-	switch m.Raft.GetType() {
+	taken := msg
+	switch msg.GetType() {
+	case raftpb.MsgVote, raftpb.MsgPreVote:
+		if m.states().limitsOn(vote).has(no) {
+			return
+		}
 	case raftpb.MsgApp:
-		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetCommit()))
-		taken = r.takeEntries(m.Raft)
+		m.raft.announced = max(m.raft.announced, op.Number(msg.GetCommit()))
+		taken = m.disk.takeEntries(msg, m.states)
 		if taken == nil {
 			return
 		}
 	case raftpb.MsgSnap:
-		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetSnapshot().GetMetadata().GetIndex()))
+		m.raft.announced = max(m.raft.announced, op.Number(msg.GetSnapshot().GetMetadata().GetIndex()))
 	case raftpb.MsgHeartbeat:
-		r.skipping.learn(entryID{m.Raft.GetIndex(), m.Raft.GetLogTerm()})
-		// The leader may withhold appends that a snapshot has brought meanwhile, and then gets no other acknowledgement.
-		if r.space.reportsFull() {
-			r.node.AcknowledgeCommitted(m.Raft)
-		}
+		m.disk.noteHeartbeat(msg)
 	}
 	// A message that raft rejects, from an unknown sender for example, is not an error of
 	// this replica.
-	if err := r.node.Step(taken); err != nil {
-		r.log.Debug("rejected a raft message", "from", m.From, "error", err)
+	if err := m.raft.Step(taken); err != nil {
+		m.cfg.Logger.Debug("rejected a raft message", "from", from.From, "error", err)
 	}
-	if o, ok := r.node.Offered(); ok {
-		r.offered(o.From)
-		r.noteSkipRequest(o, m.Raft.GetSnapshot().GetData())
-	}
-}
-
-func (r *Replica) sendRaft(ms []*raftpb.Message) {
-	for _, m := range ms {
-		switch {
-		case m.GetType() == raftpb.MsgHeartbeat:
-			r.skipping.addSafe(m)
-		case isResponse(m) && r.stranded():
-			m.Vote = new(uint64(strandedMark))
-		case isResponse(m) && r.space.reportsFull():
-			m.Vote = new(uint64(diskFullMark))
-		}
-		if !r.withholds(m) {
-			r.send(memberid.Machine(m.GetTo()), Message{Raft: m})
-		}
+	if o, ok := m.raft.Offered(); ok {
+		m.download.request(o.From, true)
+		m.disk.noteSkipRequest(o, msg.GetSnapshot().GetData())
 	}
 }
 
-func (r *Replica) hasConsensusWork() bool {
-	return r.raft.stage == written || r.raft.stage == idle && r.node.HasReady()
+func (m *member) sendRaft(ms []*raftpb.Message) {
+	for _, msg := range ms {
+		m.disk.mark(msg)
+		if !m.followers.withhold(msg, m.upkeep.releasedUpTo) {
+			m.out.sendRaft(msg)
+		}
+	}
 }
 
 // consensusStage performs the next of the two stages of a batch of raft work (a Ready). The first
 // stage writes the batch to the journal and sends the messages that need no fsync. The second
 // fsyncs the journal and sends the votes and acknowledgements. One fsync covers the whole batch
 // (group commit).
-func (r *Replica) consensusStage() error {
-	if r.raft.stage == idle {
-		return r.writeBatch()
+func (m *member) consensusStage() error {
+	if m.raft.stage == idle {
+		return m.writeBatch()
 	}
-	if r.raft.batch.MustSync {
-		if err := r.jr.Sync(); err != nil {
+	if m.raft.batch.MustSync {
+		if err := m.ops.jr.Sync(); err != nil {
 			return err
 		}
-		r.out.Synced = true
+		m.out.Synced = true
 	}
-	return r.endBatch()
+	return m.endBatch()
 }
 
-func (r *Replica) writeBatch() error {
-	b, ok := r.node.Ready()
+func (m *member) writeBatch() error {
+	b, ok := m.raft.Ready()
 	if !ok {
 		return nil
 	}
-	if err := r.checkRoomToJournal(b.Entries); err != nil {
+	if err := m.disk.checkRoomToJournal(b.Entries); err != nil {
 		return err
 	}
-	r.raft.batch = b
-	r.queueCommitted(b.Committed)
+	m.raft.batch = b
+	m.applier.queueCommitted(&m.ops, b.Committed)
 	if b.State != nil || len(b.Entries) > 0 {
-		if err := r.jr.Append(b.State, b.Entries); err != nil {
+		if err := m.ops.jr.Append(b.State, b.Entries); err != nil {
 			return err
 		}
-		if err := r.jr.Append(b.After, nil); err != nil {
+		if err := m.ops.jr.Append(b.After, nil); err != nil {
 			return err
 		}
-		r.traceJournal(b.Entries)
 	}
-	r.noteJournaled()
-	r.sendRaft(b.Early)
+	if m.design.TracesPending && len(b.Entries) > 0 {
+		m.trace.emit(observe.Event{Action: observe.Journal, Op: b.Entries[0].Op, Last: m.ops.jr.Last()})
+	}
+	m.disk.noteJournaled()
+	m.followers.noteJournaled()
+	m.sendRaft(b.Early)
 	switch {
 	case !b.MustSync:
-		return r.endBatch()
-	case r.cfg.SyncBeside:
-		r.raft.stage, r.out.Sync = syncing, r.jr.BeginSync()
-		r.commitEarlier()
+		return m.endBatch()
+	case m.cfg.SyncBeside:
+		m.raft.stage, m.out.Sync = syncing, m.ops.jr.BeginSync()
+		m.commitEarlier()
 	default:
-		r.raft.stage = written
+		m.raft.stage = written
 	}
 	return nil
 }
@@ -139,88 +139,93 @@ func (r *Replica) writeBatch() error {
 // commitEarlier lets the replica apply some newly committed entries while the current raft batch is
 // still being fsynced: those that an earlier batch already wrote to the journal. It stops at a
 // membership change, which takes effect only after the fsync.
-func (r *Replica) commitEarlier() {
-	b := &r.raft.batch
+func (m *member) commitEarlier() {
+	b := &m.raft.batch
 	for i := range b.Committed {
 		e := &b.Committed[i]
 		if e.Type == raftlog.ConfChange || len(b.Entries) > 0 && e.Op >= b.Entries[0].Op {
 			return
 		}
-		r.committed = r.lineage.opOf(e.Op)
+		m.ops.committed = m.ops.opOf(e.Op)
 	}
 }
 
 // synced takes the result of the journal fsync that the replica asked its caller to run. It then
 // finishes processing the batch of Raft updates that was waiting for that fsync.
-func (r *Replica) synced(err error) error {
-	if r.raft.stage != syncing {
+func (m *member) synced(err error) error {
+	if m.raft.stage != syncing {
 		panic("replica: received Input.Sync, but no fsync was requested")
 	}
-	if err := r.jr.EndSync(err); err != nil {
+	if err := m.ops.jr.EndSync(err); err != nil {
 		return err
 	}
-	r.sched.localTurn = false // the disk is idle, so the next batch goes first
-	return r.endBatch()
+	m.sched.localTurn = false // the disk is idle, so the next batch goes first
+	return m.endBatch()
 }
 
 // endBatch sends the raft messages that waited for the fsync, and releases the committed entries
 // for applying.
-func (r *Replica) endBatch() error {
-	b := r.raft.batch
-	r.raft.stage, r.raft.batch = idle, consensus.Batch{}
+func (m *member) endBatch() error {
+	b := m.raft.batch
+	m.raft.stage, m.raft.batch = idle, consensus.Batch{}
 	if b.State != nil {
-		r.raft.durableTerm = b.State.Term
+		m.raft.durableTerm = b.State.Term
 	}
-	r.sendRaft(b.Late)
+	m.sendRaft(b.Late)
 	if n := len(b.Committed); n > 0 {
-		r.committed = r.lineage.opOf(b.Committed[n-1].Op)
+		m.ops.committed = m.ops.opOf(b.Committed[n-1].Op)
 	}
 	for _, rd := range b.Reads {
-		r.readRoundDone(rd.Ctx, r.lineage.opOf(rd.Index))
+		m.reads.roundDone(rd.Ctx, m.ops.opOf(rd.Index))
 	}
-	return r.membershipChanged(r.node.Advance())
+	joined, err := m.group.change(m.raft.Advance(), &m.ops.lineage)
+	if joined {
+		m.store.sweep()
+	}
+	return err
 }
 
 // followRole reacts to a change of term or role. A former leader drops its pending
 // proposals without an answer, because their outcome is unknown.
-func (r *Replica) followRole() {
-	st := r.node.Status()
+func (m *member) followRole() {
+	st := m.raft.Status()
 	leading := st.Role == consensus.Leader
 	// Peers can elect a candidate before it has fsynced its term. Until then it sends nothing as leader,
 	// and a power loss lets it win the same term again, so the trace must not show the election yet.
-	if leading && st.Term == r.raft.durableTerm && st.Term != r.raft.tracedTerm {
-		r.raft.tracedTerm = st.Term
-		r.emit(observe.Event{Action: observe.BecomeLeader, Term: st.Term})
+	if leading && st.Term == m.raft.durableTerm && st.Term != m.raft.tracedTerm {
+		m.raft.tracedTerm = st.Term
+		m.trace.emit(observe.Event{Action: observe.BecomeLeader, Term: st.Term})
 	}
-	if st.Term == r.raft.term && leading == r.raft.leading {
+	if st.Term == m.raft.term && leading == m.raft.leading {
 		return
 	}
 	if leading {
-		r.purger.BecomeLeader()
-		r.space.lastAppend, r.space.refused, r.space.shortage = r.jr.Last(), 0, shortage{}
+		m.purger.BecomeLeader()
+		m.followers.becomeLeader()
+		m.disk.becomeLeader()
 	}
-	if r.raft.leading {
-		r.proposer.forget()
-		r.space.refused = 0
-		r.purger.StepDown()
-		r.failReads()
-		r.refuseHeld()
-		r.withdrawOffers()
+	if m.raft.leading {
+		m.proposer.forget()
+		m.disk.stepDown()
+		m.purger.StepDown()
+		m.reads.stepDown()
+		m.refuseHeld()
+		m.offers.withdraw()
 	}
-	r.raft.term, r.raft.leading, r.group.changeTicks = st.Term, leading, 0
+	m.raft.term, m.raft.leading, m.group.changeTicks = st.Term, leading, 0
 }
 
 // readyToLead reports whether this leader has applied an entry of its own term. Only
 // then does it know everything that was committed before.
-func (r *Replica) readyToLead() bool {
-	own := r.node.Status().OwnTermEntry
-	return r.raft.leading && own > 0 && r.applied >= r.lineage.opOf(own)
+func (m *member) readyToLead() bool {
+	own := m.raft.Status().OwnTermEntry
+	return m.raft.leading && own > 0 && m.ops.applied >= m.ops.opOf(own)
 }
 
 // DropProposals injects a fault for the simulator: from now on, every Raft proposal of this replica
 // fails, and the callback dropped is called for each. Passing nil ends the fault.
 func (r *Replica) DropProposals(dropped func()) {
-	if r.node != nil {
-		r.node.DropProposals(dropped)
+	if m := r.member(); m != nil {
+		m.raft.DropProposals(dropped)
 	}
 }

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"slices"
 
+	"purgelab/impl/consensus"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/design"
+	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/replica/internal/rules"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
@@ -47,12 +50,21 @@ func (rd *read) fixed() bool { return rd.op != 0 }
 // reads holds the reads in progress. One round of ReadIndex serves all that arrived since
 // the previous round.
 type reads struct {
+	cfg      *Config
+	ops      *opLog
+	eng      engine.Engine
+	bounded  engine.BoundedReader // nil if the engine does not implement it
+	discards *discard.Engine
+	purger   *design.Purger
+	erases   bool // see design.Traits
+	answers  *answers
+	log      *logger
+	trace    *tracer
+
 	base, round uint64      // a round's context is base+round; base is unique to this run
 	fresh       []*read     // waiting for the next round
 	rounds      []readRound // requested and not yet confirmed
 	active      []*read     // confirmed
-
-	bounded engine.BoundedReader // nil if the engine does not implement it
 }
 
 type readRound struct {
@@ -64,31 +76,33 @@ type readRound struct {
 // readRetryTicks is the number of ticks after which an unanswered ReadIndex request counts as lost.
 const readRetryTicks = 10
 
-func (q *reads) add(rd *read) { q.active = append(q.active, rd) }
+// begin makes a read wait for the next round.
+func (q *reads) begin(rd *read) { q.fresh = append(q.fresh, rd) }
 
-// Look starts a read at once, without confirming leadership or waiting for committed ops to be
-// applied. It is for test drivers that replay steps generated from the TLA+ specification.
-func (r *Replica) Look(q Request) {
-	r.reads.add(&read{token: q.Token, req: q.Op, phase: planning, index: r.applied})
+// wake retries the reads that wait for the store.
+func (q *reads) wake() {
+	for _, rd := range q.active {
+		rd.pending = false
+	}
 }
 
-// beginReadRound sends one ReadIndex request for all reads that arrived since the previous one.
-func (r *Replica) beginReadRound() {
-	q := &r.reads
-	if len(q.fresh) == 0 || r.defectSkipReadIndex() {
+func (q *reads) add(rd *read) { q.active = append(q.active, rd) }
+
+// beginRound sends one ReadIndex request for all reads that arrived since the previous one.
+func (q *reads) beginRound(node *consensus.Node) {
+	if len(q.fresh) == 0 || q.defectSkipReadIndex() {
 		return
 	}
 	q.round++
 	ctx := q.base + q.round
 	q.rounds = append(q.rounds, readRound{ctx: ctx, reads: q.fresh})
 	q.fresh = nil
-	_ = r.node.ReadIndex(ctx) // only a follower refuses, and failReads has left it no reads
+	_ = node.ReadIndex(ctx) // only a follower refuses, and stepDown has left it no reads
 }
 
-// readRoundDone handles the answer to the ReadIndex request ctx. The reads that waited for it may
+// roundDone handles the answer to the ReadIndex request ctx. The reads that waited for it may
 // proceed once the op at index is applied.
-func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
-	q := &r.reads
+func (q *reads) roundDone(ctx uint64, index op.Number) {
 	for i, round := range q.rounds {
 		if round.ctx != ctx {
 			continue
@@ -102,10 +116,9 @@ func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
 	}
 }
 
-// retryReads handles ReadIndex requests that have timed out. It queues their reads again, so that
+// tick handles ReadIndex requests that have timed out. It queues their reads again, so that
 // the next ReadIndex request covers them.
-func (r *Replica) retryReads() {
-	q := &r.reads
+func (q *reads) tick() {
 	for i := 0; i < len(q.rounds); i++ {
 		round := &q.rounds[i]
 		if round.age++; round.age >= readRetryTicks {
@@ -116,16 +129,15 @@ func (r *Replica) retryReads() {
 	}
 }
 
-// failReads refuses the pending reads when the replica stops leading. Reads have no effect, so
+// stepDown refuses the pending reads when the replica stops leading. Reads have no effect, so
 // clients can safely retry. A poll whose auto-commit was already applied continues.
-func (r *Replica) failReads() {
-	q := &r.reads
+func (q *reads) stepDown() {
 	for _, rd := range q.fresh {
-		r.refuse(rd.token, op.NotLeader)
+		q.answers.refuse(rd.token, op.NotLeader)
 	}
 	for _, round := range q.rounds {
 		for _, rd := range round.reads {
-			r.refuse(rd.token, op.NotLeader)
+			q.answers.refuse(rd.token, op.NotLeader)
 		}
 	}
 	kept := q.active[:0]
@@ -133,7 +145,7 @@ func (r *Replica) failReads() {
 		if rd.fixed() {
 			kept = append(kept, rd)
 		} else {
-			r.refuse(rd.token, op.NotLeader)
+			q.answers.refuse(rd.token, op.NotLeader)
 		}
 	}
 	q.fresh, q.rounds, q.active = nil, nil, kept
@@ -141,35 +153,33 @@ func (r *Replica) failReads() {
 
 // canAdvance reports whether a read waits for nothing: not for an op to be applied, for the store, or
 // for a removal whose messages are gone already.
-func (r *Replica) canAdvance(rd *read) bool {
-	removing := r.erasing() || rd.unlinked && r.purger.Exclusive() || r.discards.Record() != nil
-	return rd.index <= r.applied && !rd.pending && !removing
+func (q *reads) canAdvance(rd *read) bool {
+	removing := q.erases && q.purger.Started() || rd.unlinked && q.purger.Exclusive() || q.discards.Record() != nil
+	return rd.index <= q.ops.applied && !rd.pending && !removing
 }
 
-func (r *Replica) erasing() bool { return r.design.Erases && r.purger.Started() }
-
-// hasReadWork reports whether any client read in progress can advance to its next phase.
-func (r *Replica) hasReadWork() bool {
-	return slices.ContainsFunc(r.reads.active, r.canAdvance) || len(r.reads.fresh) > 0
+// hasWork reports whether any client read in progress can advance to its next phase.
+func (q *reads) hasWork() bool {
+	return slices.ContainsFunc(q.active, q.canAdvance) || len(q.fresh) > 0
 }
 
-// readStep advances each client read by one phase, unless it has to wait.
-func (r *Replica) readStep() error {
-	kept := r.reads.active[:0]
-	for i, rd := range r.reads.active {
+// step advances each client read by one phase, unless it has to wait.
+func (q *reads) step() error {
+	kept := q.active[:0]
+	for i, rd := range q.active {
 		done := false
-		if r.canAdvance(rd) {
+		if q.canAdvance(rd) {
 			var err error
-			if done, err = r.advanceRead(rd); errors.Is(err, engine.ErrPending) {
+			if done, err = q.advance(rd); errors.Is(err, engine.ErrPending) {
 				rd.pending = true
-			} else if errors.Is(err, vfs.ErrNotExist) && r.purger.Exclusive() {
+			} else if errors.Is(err, vfs.ErrNotExist) && q.purger.Exclusive() {
 				rd.unlinked = true // it is planned again in the new generation
 			} else if err != nil {
 				if !datadir.Retryable(err) {
-					r.reads.active = append(kept, r.reads.active[i:]...)
+					q.active = append(kept, q.active[i:]...)
 					return err
 				}
-				r.readFailed(rd, err)
+				q.fail(rd, err)
 				done = true
 			}
 		}
@@ -177,106 +187,113 @@ func (r *Replica) readStep() error {
 			kept = append(kept, rd)
 		}
 	}
-	r.reads.active = kept
+	q.active = kept
 	return nil
 }
 
-func (r *Replica) advanceRead(rd *read) (done bool, err error) {
+func (q *reads) advance(rd *read) (done bool, err error) {
 	switch {
 	case rd.phase == planning:
-		return r.planRead(rd)
-	case r.lostRange(rd):
-		return r.replan(rd), nil
+		return q.plan(rd)
+	case q.lostRange(rd):
+		return q.replan(rd), nil
 	case rd.phase == reading:
-		if rd.reply.Records, err = r.readRecords(rd); err != nil {
+		if rd.reply.Records, err = q.readRecords(rd); err != nil {
 			return false, err
 		}
 		rd.phase, rd.reply.Count = completing, uint32(len(rd.reply.Records))
 		return false, nil
 	}
-	r.served(rd, rd.reply)
+	q.served(rd, rd.reply)
 	return true, nil
 }
 
 // readRecords reads the offset range that a poll has chosen, or only its beginning if the poll
 // limits the size of the reply.
-func (r *Replica) readRecords(rd *read) ([]op.Record, error) {
+func (q *reads) readRecords(rd *read) ([]op.Record, error) {
 	from, count := rd.reply.Position.Offset, int(rd.reply.Count)
-	if rd.req.MaxBytes == 0 || rd.fixed() || r.reads.bounded == nil {
-		return r.eng.Read(from, count)
+	if rd.req.MaxBytes == 0 || rd.fixed() || q.bounded == nil {
+		return q.eng.Read(from, count)
 	}
-	return r.reads.bounded.ReadBytes(from, count, int(rd.req.MaxBytes))
+	return q.bounded.ReadBytes(from, count, int(rd.req.MaxBytes))
 }
 
-// planRead chooses the offset range of a poll. If the read needs no records or must be refused,
-// planRead answers it instead.
-func (r *Replica) planRead(rd *read) (done bool, err error) {
-	f := r.eng.Facts()
-	rd.planned = r.applied
+// plan chooses the offset range of a poll. If the read needs no records or must be refused,
+// plan answers it instead.
+func (q *reads) plan(rd *read) (done bool, err error) {
+	f := q.eng.Facts()
+	rd.planned = q.ops.applied
 	if rd.stale {
-		r.answer(rd.token, rules.Refusal(f, op.StaleIncarnation), 0)
+		q.answers.reply(rd.token, rules.Refusal(f, op.StaleIncarnation), 0)
 		return true, nil
 	}
 	if rd.req.Kind != op.Poll {
-		reply, err := rules.LookUp(r.eng, rd.req)
+		reply, err := rules.LookUp(q.eng, rd.req)
 		if err != nil {
 			return false, err
 		}
-		r.defectEndFromRecords(rd.req, &reply)
-		r.served(rd, reply)
+		q.defectEndFromRecords(rd.req, &reply)
+		q.served(rd, reply)
 		return true, nil
 	}
-	from, count, refusal, err := rules.PlanPoll(r.eng, rd.req)
+	from, count, refusal, err := rules.PlanPoll(q.eng, rd.req)
 	if err != nil {
 		return false, err
 	}
-	if refusal != nil && !r.defectMoveRead(rd.req, refusal, &from, &count) {
-		r.served(rd, *refusal)
+	if refusal != nil && !q.defectMoveRead(rd.req, refusal, &from, &count) {
+		q.served(rd, *refusal)
 		return true, nil
 	}
 	rd.phase, rd.generation, rd.reply = reading, f.Generation, op.Reply{Position: rules.Position(f, from), Count: count}
 	if count == 0 {
-		r.served(rd, rd.reply)
+		q.served(rd, rd.reply)
 	}
 	return count == 0, nil
 }
 
 // lostRange reports whether a purge or a deletion has removed the offset range that a poll chose.
-func (r *Replica) lostRange(rd *read) bool {
-	f := r.eng.Facts()
+func (q *reads) lostRange(rd *read) bool {
+	f := q.eng.Facts()
 	return rd.generation != f.Generation || rd.reply.Position.Generation != f.Generation || rd.reply.Position.Offset < f.Start
 }
 
 // replan restarts a read whose messages were deleted while it was in progress, so that it chooses a
 // new offset range. An auto-commit poll that has already committed its offset cannot choose again,
 // and gets the error Gone.
-func (r *Replica) replan(rd *read) (done bool) {
+func (q *reads) replan(rd *read) (done bool) {
 	rd.reply.Records = nil
 	if !rd.fixed() {
 		rd.phase = planning
 		return false
 	}
 	rd.reply.Code = op.Gone
-	r.served(rd, rd.reply)
+	q.served(rd, rd.reply)
 	return true
 }
 
-// readFailed ends a read after a disk error. An auto-commit poll has already moved its bookmark, so
+// fail ends a read after a disk error. An auto-commit poll has already moved its bookmark, so
 // its client gets no answer rather than an error. The client then retries with the same sequence
 // number, and gets the same offset range.
-func (r *Replica) readFailed(rd *read, err error) {
-	r.warnRetry("failed to read messages", err)
+func (q *reads) fail(rd *read, err error) {
+	q.log.warnRetry("failed to read messages", err)
 	switch {
 	case rd.fixed():
 	case errors.Is(err, engine.ErrUnavailable):
-		r.refuse(rd.token, op.StorageError)
+		q.answers.refuse(rd.token, op.StorageError)
 	default:
-		r.refuse(rd.token, op.Transient)
+		q.answers.refuse(rd.token, op.Transient)
 	}
 }
 
 // served answers a client's read, and emits a trace event with the reply.
-func (r *Replica) served(rd *read, reply op.Reply) {
-	r.answerOnceStored(unsentAnswer{Answer: Answer{Token: rd.token, Reply: reply, Op: rd.op}, needs: rd.planned, read: !rd.fixed()})
-	r.traceAnswer(rd.req, &reply)
+func (q *reads) served(rd *read, reply op.Reply) {
+	q.answers.sendOnceStored(unsentAnswer{Answer: Answer{Token: rd.token, Reply: reply, Op: rd.op}, needs: rd.planned, read: !rd.fixed()})
+	q.trace.answer(rd.req, &reply)
+}
+
+// Look starts a read at once, without confirming leadership or waiting for committed ops to be
+// applied. It is for test drivers that replay steps generated from the TLA+ specification.
+func (r *Replica) Look(q Request) {
+	m := r.member()
+	m.reads.add(&read{token: q.Token, req: q.Op, phase: planning, index: m.ops.applied})
 }

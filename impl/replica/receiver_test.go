@@ -99,7 +99,7 @@ func newDonor(t *testing.T, p purpose, s *memstore.Store, messages ...string) *d
 		require.NoError(t, datadir.RemoveAll(d.disk.FS(), d.cfg.Dir+"/journal"))
 	}
 	d.from = c.leader()
-	c.replicas[d.from-1].withdrawOffers() // of the base
+	c.replicas[d.from-1].member().offers.withdraw() // of the base
 	for k := range 20 {
 		c.append(fmt.Sprint("missed ", k))
 	}
@@ -154,8 +154,8 @@ func (d *donor) newReceiver() *receiver {
 	require.Equal(d.t, d.forBase(), x.View().Copying)
 	x.work()
 	if !d.forBase() {
-		x.offered(uint64(d.from))
-		x.collect(x.out)
+		x.member().download.request(uint64(d.from), true)
+		x.collect(x.out.Output)
 	}
 	for x.request == nil || x.request.To != d.from || x.request.Transfer == nil {
 		if x.request != nil && x.request.To == d.from {
@@ -180,10 +180,10 @@ func (x *receiver) input(in Input) (did []string) {
 	if x.err != nil {
 		return nil
 	}
-	events, copying, writing := len(x.events), x.copy != nil, in.Work && x.pull() != nil
+	events, copying, writing := len(x.events), x.copier() != nil, in.Work && x.pull() != nil
 	in.Now = x.donor.now
 	out, err := x.Step(in)
-	if x.err = err; err == nil && copying && (x.copy == nil || writing && x.pull() == nil) {
+	if x.err = err; err == nil && copying && (x.copier() == nil || writing && x.pull() == nil) {
 		require.True(x.t, out.Synced, "the step that completes a snapshot or a base has fsynced it")
 	}
 	for _, e := range x.events[events:] {
@@ -225,14 +225,14 @@ func (x *receiver) work() (did []string) {
 		require.Less(x.t, steps, 1000)
 		in := Input{Work: true}
 		switch {
-		case x.hasWork():
+		case x.mode.hasWork():
 		case len(x.calls) > 0:
 			in, x.calls = Input{Call: x.calls[0]}, x.calls[1:]
 			in.Call.Run(x.t.Context())
 		case idle:
 			return did
 		default:
-			x.dir.Calls.Tick() // a commit to the store may linger until then
+			x.directory().Calls.Tick() // a commit to the store may linger until then
 			did = append(did, x.input(in)...)
 			idle = len(x.calls) == 0
 			continue
@@ -248,7 +248,7 @@ func (x *receiver) answers() (ms []Message) {
 	c, from := x.donor.cluster, x.donor.from
 	c.inbox = nil
 	c.step(from, Input{Message: x.request})
-	for x.request = nil; c.runCalls() || c.replicas[from-1].hasWork(); {
+	for x.request = nil; c.runCalls() || c.replicas[from-1].mode.hasWork(); {
 		c.step(from, Input{Work: true})
 	}
 	ms = slices.DeleteFunc(c.inbox, func(m Message) bool { return m.Transfer == nil && m.Base == nil })
@@ -278,10 +278,10 @@ func (x *receiver) ticksUntil() (int, []string) {
 // pull returns the download in progress, or nil.
 func (x *receiver) pull() *transfer.Pull {
 	switch {
-	case x.copy != nil:
-		return x.copy.pull
-	case x.fetch != nil:
-		return x.fetch.pull
+	case x.copier() != nil:
+		return x.copier().pull
+	case x.member().download.fetch != nil:
+		return x.member().download.fetch.pull
 	}
 	return nil
 }
@@ -297,7 +297,7 @@ func (x *receiver) installed() bool {
 func (x *receiver) requireNoLeak(why ...any) {
 	if x.Replica != nil {
 		_ = x.Release() // an install that has failed may have released it already
-		require.Zero(x.t, reflect.ValueOf(*x.dir.Calls).FieldByName("pollers").Len(), why...)
+		require.Zero(x.t, reflect.ValueOf(*x.directory().Calls).FieldByName("pollers").Len(), why...)
 	}
 	for _, f := range x.files.open {
 		require.Fail(x.t, "open file "+f.path, why...)

@@ -39,13 +39,13 @@ func TestRefusesToOffer(t *testing.T) {
 	require.Empty(t, asks(id))
 	c.crash(id, false)
 	require.NoError(t, c.boot(id))
-	require.False(t, c.replicas[id-1].serving)
+	require.False(t, c.replicas[id-1].member().serving)
 	require.Equal(t, []string{"recovering"}, asks(id))
 	c.reach("everything is everywhere", c.whole)
 	r := c.replicas[lead-1]
-	r.committed++
+	r.member().ops.committed++
 	require.Equal(t, []string{"behind"}, asks(lead))
-	r.committed--
+	r.member().ops.committed--
 	require.Empty(t, asks(lead))
 	c.crash(id, true)
 	require.NoError(t, c.boot(id))
@@ -65,7 +65,7 @@ func TestRefusesOffers(t *testing.T) {
 	sound, err := c.replicas[lead-1].offerTo(uint64(id))
 	require.NoError(t, err)
 	require.NoError(t, c.boot(id))
-	c.replicas[id-1].offered(uint64(lead))
+	c.replicas[id-1].member().download.request(uint64(lead), true)
 	offer := func(i op.Incarnation, change func(m *transfer.Manifest)) []string {
 		before, m := len(c.events), *sound
 		m.Point.Pieces, m.Point.Bookmarks = slices.Clone(m.Point.Pieces), slices.Clone(m.Point.Bookmarks)
@@ -79,7 +79,7 @@ func TestRefusesOffers(t *testing.T) {
 		}
 		c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: i, Member: uint64(lead), Transfer: &transfer.Message{Offer: &m, ID: name}}})
 		c.inbox = nil
-		require.Nil(t, c.replicas[id-1].fetch.pull)
+		require.Nil(t, c.replicas[id-1].member().download.fetch.pull)
 		return c.refusals(id, before)
 	}
 	require.Equal(t, []string{"other-incarnation"}, offer(2, nil))
@@ -89,19 +89,19 @@ func TestRefusesOffers(t *testing.T) {
 	c.replicas[id-1].cfg.Incarnation = 1
 	require.Equal(t, []string{"wrong-checksum"}, offer(1, func(m *transfer.Manifest) { m.Point.Extra = nil }))
 	require.Equal(t, []string{"wrong-checksum"}, offer(1, func(m *transfer.Manifest) { m.Point.Pieces[0].Size++ }))
-	require.NotNil(t, c.replicas[id-1].fetch)
+	require.NotNil(t, c.replicas[id-1].member().download.fetch)
 	// What it keeps beside the state cannot be read: no boot could use it. Each is as
 	// it was sent.
 	for _, extra := range []string{"\xff", "\xf7\xff", "\x81\xf6", "\x80\x80"} {
 		bad := *sound
 		bad.Point.Extra = []byte(extra)
 		before := len(c.events)
-		c.replicas[id-1].offered(uint64(lead))
+		c.replicas[id-1].member().download.request(uint64(lead), true)
 		c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: 1, Member: uint64(lead), Transfer: &transfer.Message{Offer: &bad, ID: bad.ID()}}})
 		c.inbox = nil
 		require.Equal(t, []string{"contradiction"}, c.refusals(id, before), "%x", extra)
-		require.Nil(t, c.replicas[id-1].fetch)
-		require.Empty(t, c.replicas[id-1].staged)
+		require.Nil(t, c.replicas[id-1].member().download.fetch)
+		require.Empty(t, c.replicas[id-1].member().download.staged)
 	}
 	c.reach("everything is everywhere", c.whole)
 	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))

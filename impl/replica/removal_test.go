@@ -125,11 +125,11 @@ func TestDeletionDropsOnlyObsoleteOps(t *testing.T) {
 	c := newClusterOf(t, 1, promptly(Advance))
 	c.elect()
 	c.appendKilobytes(70)
-	firstKept := c.replicas[0].jr.Last() + 1
+	firstKept := c.replicas[0].member().ops.jr.Last() + 1
 	c.appendKilobytes(30)
 	require.Equal(t, op.OK, c.do(&op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: 70}, Bare: true}).Code)
 	c.passTicks(2 * removalTicks)
-	jr := c.replicas[0].jr
+	jr := c.replicas[0].member().ops.jr
 	require.LessOrEqual(t, jr.First(), firstKept, "a lagging follower may need the rest")
 	require.Less(t, jr.Bytes(), int64(50_000))
 }
@@ -143,7 +143,7 @@ func TestByteLimitWinsOverOpCounts(t *testing.T) {
 	c.elect()
 	for n := range 300 {
 		c.appendKilobytes(1)
-		bytes := c.replicas[0].jr.Bytes()
+		bytes := c.replicas[0].member().ops.jr.Bytes()
 		require.Less(t, bytes, int64(limit+limit/8+2000))
 		require.True(t, n < 100 || bytes > limit/4, "%d bytes are kept for lagging followers", bytes)
 	}
@@ -189,7 +189,7 @@ func TestPurgeFreesTheJournalOnceAnOfferHasEnded(t *testing.T) {
 	c.appendKilobytes(3)
 	request(transfer.Request{}) // causes a checkpoint
 	request(transfer.Request{})
-	offer := c.replicas[leader-1].offers.sender.Manifest(uint64(late))
+	offer := c.replicas[leader-1].member().offers.sender.Manifest(uint64(late))
 	c.appendKilobytes(30)
 	c.purgeFirst()
 	c.passTicks(2 * removalTicks)

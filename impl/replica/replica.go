@@ -20,115 +20,101 @@
 //
 // # Reading order
 //
-//	replica.go, step.go   the state; the inputs and outputs of Step
-//	request.go            admission and proposal of client requests
-//	raft.go               journal writes, fsyncs and raft messages
-//	apply.go, execute.go  applying committed ops
-//	read.go               linearizable reads
-//	purge.go              the link to the purge design
-//	schedule.go           which piece of disk work comes next
-//	checkpoint.go         checkpoints; compact.go: journal compaction
-//	removal.go            freeing the space of deleted messages
-//	space.go, room.go     a full disk, as the leader and as each replica handles it
-//	giveway.go, skip.go   getting past appends that no majority can store
-//	stranded.go           a full replica that only a snapshot brings up to date
-//	discard.go            freeing a full disk ahead of a removal; preview.go finds that op
-//	store.go              waiting for a store that holds the messages
-//	open.go, errors.go    recovery at startup; the response to disk errors
-//	membership.go         rejoining the group after a data loss
-//	snapshot_*.go         state transfer to a replica that fell behind
-//	seal.go, lineage.go   ending an incarnation and continuing in the next one;
-//	base_*.go             copying the log that it inherits
-//	waiting.go            what a stuck replica waits for
-//	defects.go            the bugs that can be switched on
+// These files, with internal/design/ordered.go, are enough to follow a purge:
 //
-// The internal packages hold the parts with rules of their own: design (the three
-// purge designs), contract (what each request returns), session (idempotent retries),
+//	step.go               the inputs and outputs of Step, and what a running replica does with each
+//	apply.go              applying committed ops
+//	purge.go              the link to the purge design
+//
+// A Replica is in one mode at a time, and each mode is a type:
+//
+//	state.go              the modes and the stages of catching up, and what each allows
+//	replica.go, open.go   what outlives a mode; recovery from the disk
+//	member.go             a running replica. request.go proposes, raft.go writes the journal, and schedule.go orders the disk work
+//	base_*.go             copying the log that a new incarnation inherits
+//	seal.go               a replica whose incarnation has ended
+//
+// A running replica has these parts. None can reach the replica, or another part except through a narrow interface:
+//
+//	download.go           fetching a snapshot; install.go switches to it
+//	offers.go             sending snapshots
+//	fulldisk.go           its own full disk: room.go limits what it takes, and discard.go and skip.go free space
+//	followers.go          its followers' full disks; giveway.go gets past appends that no majority can store
+//	read.go               linearizable reads
+//	checkpoint.go         checkpoints; compact.go and removal.go free what those make obsolete
+//	membership.go         rejoining the group after a data loss
+//
+// catchup.go has the steps that involve several parts. The parts share the log (oplog.go), the Raft node, and the outlets
+// for messages (outbox.go), answers (store.go), trace events (events.go) and warnings (logger.go).
+//
+// The internal packages hold the rules that need none of those: design (the three
+// purge designs), rules (what each request returns), session (idempotent retries),
 // datadir (the files of a replica) and discard (the state ahead of a removal).
 package replica
 
 import (
-	"github.com/hashicorp/go-hclog"
+	"fmt"
 
-	"purgelab/impl/consensus"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/design"
-	"purgelab/impl/replica/internal/discard"
-	"purgelab/impl/replica/internal/session"
 	"purgelab/impl/storage/engine"
-	"purgelab/impl/storage/journal"
-	"purgelab/model/op"
 )
 
 // Replica is one replica of one partition, written as a state machine. Its methods are not safe for
 // concurrent use.
 //
-// A replica is in one of three modes. Normally it runs. While the field copy is set, it is copying
-// the log inherited from the previous incarnation; once sealed is set, its incarnation has ended.
-// In those two modes it has no journal, engine, raft node or purger.
+// A replica reopens itself from its disk when it has copied its base, installs a snapshot, or becomes a new member.
+// That yields a new mode, and leaves the process as it is.
 type Replica struct {
+	*process
+	mode mode
+}
+
+// process is the state of a replica that outlives each of its modes.
+type process struct {
 	cfg    Config
 	design design.Design
-	log    hclog.Logger
+	out    outbox
+	calls  *engine.Calls // of the store
+
+	intents design.Queue // the metadata plane sends each only once
+	safe    entryID      // the last op that this member knows to be safe; see skip.go
+	suspect error        // why this process has renounced the previous member, or nil
+}
+
+// mode is a *baseCopy, a *member or a *sealedReplica.
+type mode interface {
+	states() states
+	hasWork() bool
+	waitsFor() []string
+	// release closes all files without an fsync.
+	release() error
+	opened() *opening
+}
+
+// opening is what every mode has. Each time that the replica opens its disk, it begins a new one.
+type opening struct {
+	*process
+	dir    datadir.Dir
+	log    logger
 	report Report
-
-	quietUntil int64 // see warnRetry
-	lastError  loggedError
-
-	// The current step.
-	now int64
-	out Output
-
-	// The parts that the replica connects.
-	dir      datadir.Dir
-	jr       *journal.Journal
-	eng      engine.Engine
-	discards *discard.Engine // the layer of eng that discards messages
-	node     *consensus.Node
-	purger   *design.Purger
-	sessions *session.Table
-	lineage  *lineage
-
-	// Progress along the log.
-	committed op.Number // highest op that consensus has handed over
-	applied   op.Number // == eng.Facts().Applied, cached because it is read often
-	serving   bool      // recovery is complete
-
-	// The state of each activity, declared in the file that implements it.
-	raft       raftState    // raft.go
-	proposer   proposer     // request.go
-	applier    applier      // apply.go
-	reads      reads        // read.go
-	sched      scheduler    // schedule.go
-	upkeep     upkeep       // checkpoint.go
-	removal    removal      // removal.go
-	space      space        // space.go
-	givingWay  givingWay    // giveway.go
-	skipping   skipping     // skip.go
-	discarding discarding   // discard.go
-	store      storeState   // store.go
-	group      membership   // membership.go
-	offers     offers       // snapshot_send.go
-	fetch      *fetch       // snapshot_fetch.go; nil if no snapshot is being fetched
-	staged     *staged      // snapshot_fetch.go; nil if no partial snapshot is on disk
-	copy       *baseCopy    // base_copy.go
-	sealed     *Standing    // seal.go; what the disk held when it was sealed
-	ending     bool         // seal.go; seal when the running fsync returns
-	cause      startupCause // open.go
 }
 
-// replaceWith overwrites r with next, the same replica reopened from disk, for example after a
-// snapshot install. It keeps the time and the output of the Step call in progress.
-func (r *Replica) replaceWith(next *Replica) {
-	next.now, next.out = r.now, r.out
-	next.learnIntents(r.Intents()) // the metadata plane sends each only once
-	*r = *next
+func (o *opening) opened() *opening { return o }
+
+// enter makes next the replica's mode.
+func (r *Replica) enter(next mode) {
+	if r.mode != nil && !r.mode.states().mayBecome(next.states()) {
+		panic(fmt.Sprintf("replica: the mode %T cannot follow %T", next, r.mode))
+	}
+	r.mode = next
+	if m := r.member(); m != nil {
+		m.start()
+	}
 }
 
-// warn logs a problem of this replica.
-func (r *Replica) warn(msg string, err error) { r.logError(hclog.Warn, msg, err) }
-
-func (r *Replica) logError(level hclog.Level, msg string, err error) {
-	r.lastError = loggedError{msg, err}
-	r.log.Log(level, msg, "replica", r.cfg.ID, "partition", r.cfg.Partition, "error", err)
+// member returns the running replica, or nil in another mode.
+func (r *Replica) member() *member {
+	m, _ := r.mode.(*member)
+	return m
 }

@@ -181,16 +181,16 @@ func TestPurgeBetweenThePhasesOfAPoll(t *testing.T) {
 	c.append("x")
 	r := c.replicas[0]
 	token := c.ask(&op.Request{Kind: op.Poll, Strategy: op.First, Max: 1})
-	for len(r.reads.active) == 0 || r.reads.active[0].phase != completing {
+	for len(r.member().reads.active) == 0 || r.member().reads.active[0].phase != completing {
 		c.step(1, Input{Work: true})
 	}
 	c.ask(&op.Request{Kind: op.Purge, Intent: 2})
-	for r.eng.Facts().Generation < 2 {
+	for r.member().eng.Facts().Generation < 2 {
 		// Hold the read where it is while the purge goes on.
-		held := r.reads.active
-		r.reads.active = nil
+		held := r.member().reads.active
+		r.member().reads.active = nil
 		c.step(1, Input{Work: true})
-		r.reads.active = held
+		r.member().reads.active = held
 	}
 	c.settle()
 	require.Equal(t, "ok i1:g2:0", show(c.answers[token]), "no record of the old generation")

@@ -61,7 +61,7 @@ func TestResetRecordFiltersWhatItHasJournaled(t *testing.T) {
 	c := newReset(t, 0)
 	c.append("old")
 	late := c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{"late"}})
-	c.until(func() bool { return c.replicas[0].jr.Last() == 4 })
+	c.until(func() bool { return c.replicas[0].member().ops.jr.Last() == 4 })
 	purge := c.ask(&op.Request{Kind: op.Purge, Intent: 1})
 	c.settle()
 	require.Equal(t, op.OK, c.answers[purge].Code)
@@ -209,9 +209,9 @@ func TestResetRecordAnswersFromTheOldBookmarks(t *testing.T) {
 		c.append("old", "old too")
 		require.Equal(t, op.OK, c.do(c.store(0)).Code)
 		poll := &op.Request{Kind: op.Poll, Max: 5, AutoCommit: true, Session: s, Sequence: 1}
-		last := c.replicas[0].jr.Last()
+		last := c.replicas[0].member().ops.jr.Last()
 		c.ask(poll)
-		c.until(func() bool { return c.replicas[0].jr.Synced() > last })
+		c.until(func() bool { return c.replicas[0].member().ops.jr.Synced() > last })
 		c.step(1, Input{Intents: []Intent{{Generation: 1}}})
 		if at != "never" {
 			c.until(func() bool { return strings.Contains(c.actions(1), at) })

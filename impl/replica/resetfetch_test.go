@@ -34,10 +34,10 @@ func (c *cluster) alike() {
 	c.t.Helper()
 	var want string
 	for id, r := range c.replicas {
-		f := r.eng.Facts()
-		records, err := r.eng.Read(f.Start, 1<<20)
+		f := r.member().eng.Facts()
+		records, err := r.member().eng.Read(f.Start, 1<<20)
 		require.NoError(c.t, err)
-		got := fmt.Sprint(f.Generation, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(codec.Encode(r.sessions.Entries())))
+		got := fmt.Sprint(f.Generation, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.member().eng.Bookmarks(), string(codec.Encode(r.member().sessions.Entries())))
 		if id == 0 {
 			want = got
 		}
@@ -94,7 +94,7 @@ func TestResetRecordTakesNoOlderGeneration(t *testing.T) {
 	c.step(id, Input{Intents: []Intent{{Generation: 4}}})
 	for c.step(id, Input{Work: true}) {
 	}
-	require.EqualValues(t, 4, c.replicas[id-1].eng.Facts().Settled)
+	require.EqualValues(t, 4, c.replicas[id-1].member().eng.Facts().Settled)
 	for range 60 {
 		c.now += 10
 		for k := range c.replicas {
@@ -129,7 +129,7 @@ func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 		for c.step(id, Input{Work: true}) {
 		}
 		c.inbox = nil
-		floor := c.replicas[id-1].eng.Facts().Boundary
+		floor := c.replicas[id-1].member().eng.Facts().Boundary
 		require.Greater(t, floor, op.Number(60))
 		c.crash(id, false)
 		c.elect()
@@ -138,12 +138,12 @@ func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 		require.NoError(t, c.boot(id))
 		c.reach("everything is everywhere", c.whole)
 		require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
-		require.Less(t, c.replicas[id-1].applied, floor)
+		require.Less(t, c.replicas[id-1].member().ops.applied, floor)
 		c.history(30, 0)
 		c.reach("everything is everywhere", c.whole)
 		ends := map[op.Offset]bool{}
 		for _, r := range c.replicas {
-			ends[r.eng.Facts().End] = true
+			ends[r.member().eng.Facts().End] = true
 		}
 		require.Equal(t, d == 0, len(ends) == 1, "%v", ends)
 	}
@@ -172,8 +172,8 @@ func TestResetRecordBeginsAnewAfterATransfer(t *testing.T) {
 	c.reach("everything is everywhere", c.whole)
 	c.alike()
 	for _, r := range c.replicas {
-		require.Zero(t, r.eng.Facts().Boundary)
-		require.EqualValues(t, 24, r.eng.Facts().End)
+		require.Zero(t, r.member().eng.Facts().Boundary)
+		require.EqualValues(t, 24, r.member().eng.Facts().End)
 	}
 	cfg := c.cfg
 	cfg.ID, cfg.FS = id, c.disks[id-1].FS()
@@ -200,7 +200,9 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 				c.pulls()
 				c.learn(9)
 				c.history(4, 0)
-				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].upkeep.oldDirs })
+				c.reach("there or down", func() bool {
+					return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].member().download.oldDirs
+				})
 			}
 			c.disks[id-1].Arm(nil)
 			installed += c.count(id, observe.CommitInstall, "")
@@ -214,11 +216,11 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 			c.history(3, 0)
 			c.reach("everything is everywhere after "+string(*hit), c.whole)
 			c.reach("purged after "+string(*hit), func() bool {
-				f := c.replicas[id-1].eng.Facts()
-				return f.Settled == 9 && f.Applied == c.replicas[c.leader()-1].applied
+				f := c.replicas[id-1].member().eng.Facts()
+				return f.Settled == 9 && f.Applied == c.replicas[c.leader()-1].member().ops.applied
 			})
-			require.False(t, c.replicas[id-1].purger.Cleaning(), *hit)
-			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
+			require.False(t, c.replicas[id-1].member().purger.Cleaning(), *hit)
+			c.reach("reclaimed", func() bool { return !c.replicas[id-1].member().download.oldDirs })
 		}
 	}
 	t.Logf("%d cases, %d installs", cases, installed)
@@ -231,19 +233,19 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 func TestResetRecordForgetsAnOlderGenerationStaged(t *testing.T) {
 	for _, boots := range []bool{false, true} {
 		c, id := newResetBehind(t)
-		c.reach("a pull", func() bool { f := c.replicas[id-1].fetch; return f != nil && f.pull != nil })
+		c.reach("a pull", func() bool { f := c.replicas[id-1].member().download.fetch; return f != nil && f.pull != nil })
 		c.crash(id, false)
 		require.NoError(t, c.boot(id))
 		c.inbox = nil
 		r := c.replicas[id-1]
-		staged := r.staged
-		require.Equal(t, "h1", r.dir.Staging)
+		staged := r.member().download.staged
+		require.Equal(t, "h1", r.directory().Staging)
 		c.step(id, Input{Intents: []Intent{{Generation: 4}}})
-		for c.step(id, Input{Work: true, Job: PurgeOn}); r.purger.Running(); {
+		for c.step(id, Input{Work: true, Job: PurgeOn}); r.member().purger.Running(); {
 			c.step(id, Input{Work: true, Job: PurgeOn})
 		}
-		require.Less(t, r.committed, staged.op)
-		require.Equal(t, "h1", r.dir.Staging)
+		require.Less(t, r.member().ops.committed, staged.op)
+		require.Equal(t, "h1", r.directory().Staging)
 		if boots {
 			c.crash(id, false)
 			require.NoError(t, c.boot(id))
@@ -251,8 +253,8 @@ func TestResetRecordForgetsAnOlderGenerationStaged(t *testing.T) {
 		} else {
 			c.step(id, Input{Tick: true})
 		}
-		require.Empty(t, r.staged)
-		for r.upkeep.oldDirs {
+		require.Empty(t, r.member().download.staged)
+		for r.member().download.oldDirs {
 			c.step(id, Input{Work: true, Job: Clear})
 		}
 		names, err := c.disks[id-1].FS().List("p0")

@@ -53,37 +53,64 @@ type incoming struct {
 	toJournal, toSegments int64
 }
 
+// refuses reports whether a leader's own disk lacks the room for an append. That append and the pending proposals count
+// twice, because messages are written both to the journal and to a segment.
+func (d *fullDisk) refuses(req *op.Request, pendingBytes int64) bool {
+	if d.cfg.Space == nil {
+		return false
+	}
+	bytes := pendingBytes
+	for _, p := range req.Payloads {
+		bytes += int64(len(p))
+	}
+	d.refused = 0
+	if d.cfg.Space().Spare >= 2*bytes {
+		return false
+	}
+	d.refused = max(1, 2*bytes)
+	return true
+}
+
+func (d *fullDisk) noteProposed(bytes int) { d.incoming.toJournal += int64(bytes) }
+
+// noteJournaled is called when the journal holds every entry that Raft has accepted.
+func (d *fullDisk) noteJournaled() { d.incoming.toJournal = 0 }
+
+func (d *fullDisk) noteApplied(bytes int) {
+	d.incoming.toSegments = max(0, d.incoming.toSegments-int64(bytes))
+}
+
 // takeEntries returns the part of a leader's message that a follower can take: the entries before the first append that it has to
 // refuse. It returns nil if the whole message counts as lost. After a refusal the follower asks for a snapshot, whose manifest
-// tells it what has been removed.
-func (r *Replica) takeEntries(m *raftpb.Message) *raftpb.Message {
+// tells it what has been removed. current returns the replica's states, which an entry may change.
+func (d *fullDisk) takeEntries(m *raftpb.Message, current func() states) *raftpb.Message {
 	entries := m.GetEntries()
-	if r.cfg.Space == nil && r.discards.Record() == nil && !r.stranded() {
+	if d.cfg.Space == nil && d.discards.Record() == nil && current().limitsOn(takeAppends) == yes {
 		return m
 	}
 	n := 0
-	for n < len(entries) && r.holdsEntry(entries[n].GetIndex(), entries[n].GetTerm()) {
+	for n < len(entries) && d.ops.holdsEntry(entries[n].GetIndex(), entries[n].GetTerm()) {
 		n++
 	}
 	if n == len(entries) {
 		return m
 	}
 	room := int64(math.MaxInt64)
-	if r.cfg.Space != nil {
-		s := r.cfg.Space()
-		room, r.space.full = s.halfReserve(), r.space.full || s.Spare < 0
+	if d.cfg.Space != nil {
+		s := d.cfg.Space()
+		room, d.full = s.halfReserve(), d.full || s.Spare < 0
 	}
-	for n < len(entries) && r.takeEntry(entries[n], room) {
+	for n < len(entries) && d.takeEntry(entries[n], room, current().limitsOn(takeAppends)) {
 		n++
 	}
 	if n == len(entries) {
-		r.space.refused = 0
-		if !r.stranded() {
-			r.space.shortage = shortage{}
+		d.refused = 0
+		if !d.ops.needsSnapshot() {
+			d.shortage = shortage{}
 		}
 		return m
 	}
-	if n == 0 && r.holdsEntry(m.GetIndex(), m.GetLogTerm()) {
+	if n == 0 && d.ops.holdsEntry(m.GetIndex(), m.GetLogTerm()) {
 		return nil // an acknowledgement would only make the leader repeat the entries at once
 	}
 	return &raftpb.Message{
@@ -92,19 +119,21 @@ func (r *Replica) takeEntries(m *raftpb.Message) *raftpb.Message {
 }
 
 // takeEntry reports whether the follower takes a new entry, and counts it if so. room is what all incoming messages may take.
-func (r *Replica) takeEntry(e *raftpb.Entry, room int64) bool {
-	in, bytes := &r.space.incoming, int64(len(e.GetData()))
-	needed := 2*bytes + in.toJournal + in.toSegments + r.bytesToFetch()
-	if needed > room || r.discards.Record() != nil || r.stranded() {
+func (d *fullDisk) takeEntry(e *raftpb.Entry, room int64, limits limits) bool {
+	in, bytes := &d.incoming, int64(len(e.GetData()))
+	needed := 2*bytes + in.toJournal + in.toSegments + d.bytesToFetch()
+	if needed > room || d.discards.Record() != nil || limits != yes {
 		switch req := requestOf(e); {
-		case isAppend(req) && !r.takesAppend(e):
+		case isAppend(req) && limits.has(no):
+			return false
+		case isAppend(req) && limits.has(unlessSkippable) && e.GetIndex() <= d.safe.index:
 			return false
 		case isAppend(req) && needed > room:
-			r.space.refused = max(0, needed-r.cfg.Space().Reserve/2)
-			r.askForSnapshot(false)
+			d.refused = max(0, needed-d.cfg.Space().Reserve/2)
+			d.askForSnapshot(false)
 			return false
 		default:
-			r.noteLookUp(r.lineage.opOf(op.Number(e.GetIndex())), req)
+			d.noteLookUp(d.ops.opOf(op.Number(e.GetIndex())), req)
 		}
 	}
 	in.toJournal += bytes
@@ -112,50 +141,22 @@ func (r *Replica) takeEntry(e *raftpb.Entry, room int64) bool {
 	return true
 }
 
-func (r *Replica) holdsEntry(index, term uint64) bool {
-	n := op.Number(index)
-	if n > r.jr.Last() {
-		return false
-	}
-	held, err := r.jr.Term(max(n, r.jr.First()-1))
-	return n < r.jr.First() || err == nil && held == term
-}
-
-// requestIn returns the request in the data of a log entry. It returns noRequest for an entry that has none or is not normal,
-// and leaves a malformed one for apply to report.
-func requestIn(normal bool, data []byte) *op.Request {
-	if !normal || len(data) == 0 {
-		return &noRequest
-	}
-	c, err := decodeCommand(0, data)
-	if err != nil {
-		return &noRequest
-	}
-	return &c.Request
-}
-
-func requestOf(e *raftpb.Entry) *op.Request {
-	return requestIn(e.GetType() == raftpb.EntryNormal, e.GetData())
-}
-
-func isAppend(req *op.Request) bool { return req.Kind == op.Append }
-
 // bytesToFetch returns the bytes of the snapshot in progress that have yet to be written to the disk.
-func (r *Replica) bytesToFetch() int64 {
-	if r.fetch == nil || r.fetch.pull == nil || r.store.remote != nil {
+func (d *fullDisk) bytesToFetch() int64 {
+	if d.inStore {
 		return 0
 	}
-	return r.fetch.pull.Left()
+	return d.snapshots.bytesLeft()
 }
 
 // checkRoomToJournal returns a *NoRoomError if a batch of entries has messages, and would take the margin of the reserve. Others
 // have then used their room since the replica took them. Raft cannot give entries back, so the replica has to stop, as it would
 // after a failed write. It has neither sent nor acknowledged them.
-func (r *Replica) checkRoomToJournal(entries []raftlog.Entry) error {
-	if r.cfg.Space == nil || len(entries) == 0 {
+func (d *fullDisk) checkRoomToJournal(entries []raftlog.Entry) error {
+	if d.cfg.Space == nil || len(entries) == 0 {
 		return nil
 	}
-	bytes, room := int64(dataBytes(entries)), r.cfg.Space().aboveMargin()
+	bytes, room := int64(dataBytes(entries)), d.cfg.Space().aboveMargin()
 	if bytes > room && slices.ContainsFunc(entries, func(e raftlog.Entry) bool { return isAppend(requestIn(e.Type == raftlog.Normal, e.Data)) }) {
 		return &NoRoomError{What: "new entries of the journal", Bytes: bytes, Room: room}
 	}
@@ -163,38 +164,40 @@ func (r *Replica) checkRoomToJournal(entries []raftlog.Entry) error {
 }
 
 // checkRoomToApply returns a *NoRoomError if the messages of an effect would take the margin of the reserve.
-func (r *Replica) checkRoomToApply(eff *engine.Effect) error {
-	if r.cfg.Space == nil || !r.discards.Stores(eff) || !r.discards.CanDiscard() {
+func (d *fullDisk) checkRoomToApply(eff *engine.Effect) error {
+	if d.cfg.Space == nil || !d.discards.Stores(eff) || !d.discards.CanDiscard() {
 		return nil
 	}
 	var bytes int64
 	for _, p := range eff.Payloads {
 		bytes += int64(len(p))
 	}
-	if room := r.cfg.Space().aboveMargin() - r.space.incoming.toJournal; bytes > room {
+	if room := d.cfg.Space().aboveMargin() - d.incoming.toJournal; bytes > room {
 		return &NoRoomError{What: "a committed append", Bytes: bytes, Room: room}
 	}
 	return nil
 }
 
-// checkRoomForSnapshot returns a *NoRoomError if a snapshot does not fit beside the current data directory.
-func (r *Replica) checkRoomForSnapshot(m *transfer.Manifest) error {
-	if r.cfg.Space == nil || r.store.remote != nil || m.Bytes() == 0 {
+// checkRoomForSnapshot returns a *NoRoomError if a snapshot does not fit beside the current data directory. Each manifest
+// that arrives is checked, and replaces what the replica knew of the last one.
+func (d *fullDisk) checkRoomForSnapshot(m *transfer.Manifest) error {
+	d.askedTerm, d.shortage = d.raft.term, shortage{}
+	if d.cfg.Space == nil || d.inStore || m.Bytes() == 0 {
 		return nil
 	}
-	if room := r.cfg.Space().halfReserve(); m.Bytes() > room {
+	if room := d.cfg.Space().halfReserve(); m.Bytes() > room {
 		return &NoRoomError{What: "the leader's snapshot", Bytes: m.Bytes(), Room: room}
 	}
 	return nil
 }
 
 // checkRoomForChunk returns a *NoRoomError if another program or replica has taken the room of the snapshot in progress.
-func (r *Replica) checkRoomForChunk(c *transfer.Chunk) error {
-	if r.cfg.Space == nil || r.store.remote != nil {
+func (d *fullDisk) checkRoomForChunk(c *transfer.Chunk) error {
+	if d.cfg.Space == nil || d.inStore {
 		return nil
 	}
-	if room := r.cfg.Space().aboveMargin() - r.space.incoming.toJournal; int64(len(c.Data)) > room {
-		return &NoRoomError{What: "the rest of the leader's snapshot", Bytes: r.bytesToFetch(), Room: room}
+	if room := d.cfg.Space().aboveMargin() - d.incoming.toJournal; int64(len(c.Data)) > room {
+		return &NoRoomError{What: "the rest of the leader's snapshot", Bytes: d.bytesToFetch(), Room: room}
 	}
 	return nil
 }

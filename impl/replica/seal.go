@@ -38,73 +38,84 @@ func standingOf(h datadir.Holdings) Standing {
 
 // Standing returns the replica's current recovery status, for the metadata plane.
 func (r *Replica) Standing() Standing {
-	if r.sealed != nil {
-		s := *r.sealed
-		s.Suspect, s.Sealed = r.group.joining, true
-		return s
+	own, current := &r.mode.opened().dir.Member, r.mode.states()
+	var h datadir.Holdings
+	switch limits := current.limitsOn(countAsLog); {
+	case limits.has(asOnDisk):
+		h = r.mode.(*sealedReplica).holdings
+	case limits.has(keptLog):
+		h.Log = own.KeptLog
+	default:
+		m := r.member()
+		h.Log = datadir.LogOf(m.ops.jr)
+		h.Log.Stranded, h.Log.LacksRemoval = limits.has(no), limits.has(withRemoval) && m.disk.lacksRemoval()
 	}
-	log := r.dir.Member.KeptLog
-	if !r.group.joining && r.jr != nil {
-		log = datadir.LogOf(r.jr)
-		log.LacksRemoval, log.Stranded = r.lacksRemoval(), r.stranded()
+	s := standingOf(h)
+	s.Suspect, s.Sealed = own.Joining, current.has(sealed)
+	if c, ok := r.mode.(*baseCopy); ok {
+		s.Baseless = c.baseless
 	}
-	s := standingOf(datadir.Holdings{Log: log})
-	s.Suspect, s.Baseless = r.group.joining, r.copy != nil && r.copy.baseless
 	return s
 }
 
-// seal stops the replica permanently, because its incarnation has ended. The metadata plane starts
+// sealedReplica is a replica in the mode sealed.
+type sealedReplica struct {
+	opening
+	holdings    datadir.Holdings // what the disk held when it was sealed
+	withoutBase bool             // this process has sealed it during the copy of its base
+}
+
+func (s *sealedReplica) states() states { return setOf(sealed) }
+func (s *sealedReplica) hasWork() bool  { return false }
+func (s *sealedReplica) release() error { return nil }
+
+func (m *member) seal() (next mode, err error) {
+	if err := m.ops.jr.Sync(); err != nil {
+		return nil, err
+	}
+	return seal(m)
+}
+
+// seal ends a mode whose files are durable, because the incarnation has ended. The metadata plane starts
 // the next incarnation from the most up-to-date log, so the replica must report where its own log
 // ends. seal reads the log back from disk for that, which may reveal corruption.
-func (r *Replica) seal() error {
-	if r.jr != nil {
-		if err := r.jr.Sync(); err != nil {
-			return err
-		}
-	}
-	standing, err := r.cfg.survey(&r.dir, nil)
+func seal(current mode) (next mode, err error) {
+	o := current.opened()
+	holdings, err := o.cfg.survey(&o.dir, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := r.dir.Seal(); err != nil {
-		return fmt.Errorf("seal: %w", err)
+	if err := o.dir.Seal(); err != nil {
+		return nil, fmt.Errorf("seal: %w", err)
 	}
-	err = r.Release()
-	r.jr, r.eng, r.sealed = nil, nil, &standing
-	return err
+	return &sealedReplica{opening: *o, holdings: holdings, withoutBase: current.states().has(copying)}, current.release()
 }
 
 // openSealed opens a replica whose incarnation has ended. Such a replica only reports where its log
 // ends, so that the metadata plane can choose a log for the next incarnation. loadErr is the error,
 // if any, from reading the replica's Raft ID from disk.
-func (s *startup) openSealed(loadErr error) (*Replica, error) {
+func (s *startup) openSealed(loadErr error) (mode, error) {
 	if err := datadir.IOError(loadErr); err != nil {
 		return nil, err // survey would report an I/O error as corruption, and that report is final
 	}
 	if err := s.dir.SyncSeal(); err != nil {
 		return nil, fmt.Errorf("seal: %w", err)
 	}
-	standing, err := s.cfg.survey(&s.dir, loadErr)
+	holdings, err := s.cfg.survey(&s.dir, loadErr)
 	if err != nil {
 		return nil, err
 	}
-	r := s.newReplica()
-	r.sealed = &standing
-	return r, nil
+	return &sealedReplica{opening: s.opening(), holdings: holdings}, nil
 }
 
-// survey finds the most up-to-date log on the disk. It returns a report for the metadata plane that
-// says where that log ends and whether it is intact.
-func (c *Config) survey(dir *datadir.Dir, loadErr error) (_ Standing, err error) {
-	var h datadir.Holdings
+// survey finds the most up-to-date log on the disk.
+func (c *Config) survey(dir *datadir.Dir, loadErr error) (datadir.Holdings, error) {
 	if c.Base == nil {
-		h, err = dir.Survey(loadErr)
-	} else {
-		var past []datadir.Past
-		for _, p := range c.Base.Past {
-			past = append(past, datadir.Past(p))
-		}
-		h, err = dir.SurveyWithPast(loadErr, past)
+		return dir.Survey(loadErr)
 	}
-	return standingOf(h), err
+	var past []datadir.Past
+	for _, p := range c.Base.Past {
+		past = append(past, datadir.Past(p))
+	}
+	return dir.SurveyWithPast(loadErr, past)
 }

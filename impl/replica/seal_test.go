@@ -31,7 +31,7 @@ func TestSealWaitsForTheSync(t *testing.T) {
 		require.NoError(t, err)
 		call := out.Sync
 		require.NotNil(t, call)
-		last := datadir.LogOf(r.jr).Evidence(evidence.Readable)
+		last := datadir.LogOf(r.member().ops.jr).Evidence(evidence.Readable)
 		_, err = r.Step(Input{Now: c.now, Seal: true})
 		require.NoError(t, err)
 		require.False(t, r.Standing().Sealed)
@@ -105,8 +105,8 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 	c.crash(id, true)
 	c.append("b", "c")
 	require.NoError(t, c.boot(id))
-	member := c.replicas[id-1].dir.Member.ID
-	node := c.replicas[lead-1].node
+	member := c.replicas[id-1].directory().Member.ID
+	node := c.replicas[lead-1].member().raft.Node
 	for range 600 { // it asks, and gets nothing of the log
 		c.turn(never, func(m *Message) bool { return m.Raft != nil && m.To == id && m.Raft.GetType() == raftpb.MsgApp })
 		now := node.Members()
@@ -124,7 +124,7 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 // one.
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
-	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand
+	dir, rng := c.replicas[0].directory(), c.replicas[0].cfg.Rand
 	require.NoError(t, dir.Renounce(rng, foundLog(2, 7), "m1"))
 	for _, step := range []struct {
 		shows   evidence.Log
@@ -141,7 +141,7 @@ func TestRenounceKeepsTheBetterLog(t *testing.T) {
 		require.NoError(t, again.Load())
 		require.Equal(t, step.kept, again.Member.Kept, step.dataDir)
 	}
-	require.Equal(t, foundLog(2, 8), dir.Member.KeptLog)
+	require.Equal(t, evidence.Evidence{Intact: true, Term: 2, Last: 8}, dir.Member.KeptLog.Evidence(evidence.Counts))
 	_, err := c.disks[0].FS().List("p0/" + dir.Member.DataDir)
 	require.NoError(t, err)
 }

@@ -202,7 +202,7 @@ func (s *schedule) tick() {
 			if x.call.Run(s.t.Context()); slices.Contains(s.replicas, x.of) {
 				s.input(x.of.cfg.ID, Input{Call: x.call})
 			}
-		case s.replicas[id-1].hasWork():
+		case s.replicas[id-1].mode.hasWork():
 			s.input(id, Input{Work: true})
 		}
 	}
@@ -227,7 +227,7 @@ func (s *schedule) input(id int, in Input) {
 	for _, call := range out.Calls {
 		s.calls = append(s.calls, storeCall{r, call})
 	}
-	line := s.appendValue(nil, reflect.ValueOf([]any{r.View(), out.Synced, out.Answers, s.events[events:], len(r.applier.queue), r.removal.marks}))
+	line := s.appendValue(nil, reflect.ValueOf([]any{r.View(), out.Synced, out.Answers, s.events[events:], len(r.member().applier.queue), r.member().upkeep.removal.marks}))
 	for _, m := range out.Messages {
 		line = fmt.Append(line, "\nto ", m.To, m.Raft.GetType(), m.Raft.GetIndex(), m.Raft.GetCommit(), len(m.Raft.GetEntries()), m.Transfer != nil)
 	}

@@ -39,7 +39,7 @@ func TestAloneWithADamagedState(t *testing.T) {
 			require.ErrorAs(t, err, &unclean)
 		} else {
 			require.NoError(t, err)
-			require.ErrorAs(t, c.replicas[0].report.Suspect, &unclean)
+			require.ErrorAs(t, c.replicas[0].Report().Suspect, &unclean)
 		}
 	}
 }

@@ -3,8 +3,6 @@ package replica
 import (
 	"fmt"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"purgelab/impl/consensus"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/storage/corrupt"
@@ -18,20 +16,17 @@ import (
 //	checkpoint and segments            gap                  journal
 //	────────── applied ──────────┤   (skipped)   ├── ops without messages ──
 //
-// It votes and acknowledges as before, but it is stranded until a snapshot fits; see stranded.go.
+// It votes and acknowledges as before, but it applies nothing until a snapshot fits; see opLog.needsSnapshot.
 //
 // Every majority must still have a replica without a gap. A committed op is safe once a majority without gaps has acknowledged
 // it. Only a replica that lacks a safe op may skip, so the majority with the last one never does. That majority also holds
-// every op that a skipping replica drops from its journal.
+// every op that a skipping replica drops from its journal. A leader's heartbeats carry the last safe op.
 
 // skipping is the state of that rule.
 type skipping struct {
-	// safe is the last op that the replica knows to be safe. A leader's heartbeats carry it.
-	safe entryID
 	// target is where the replica is about to skip to, or nil. It lasts for left ticks.
 	target *skipTarget
 	left   int
-	delay  int // ticks until this leader repeats its requests
 }
 
 // entryID identifies an entry by its Raft index and term.
@@ -51,144 +46,79 @@ type gapNote struct {
 	Members consensus.Membership
 }
 
-// hasGap reports whether the journal lacks the op after the last applied one.
-func (r *Replica) hasGap() bool { return r.lineage.indexOf(r.applied)+1 < r.jr.First() }
-
-// findSafe lets a leader note that its last committed op is safe, if it is.
-func (r *Replica) findSafe() {
-	commit := r.node.Status().Commit
-	if !r.raft.leading || uint64(commit) <= r.skipping.safe.index || r.hasGap() {
-		return
-	}
-	holders, members := []uint64{r.dir.Member.ID}, r.node.Members()
-	for _, f := range r.space.followers {
-		if f.whole.term == r.raft.term && f.whole.index >= uint64(commit) {
-			holders = append(holders, f.member)
-		}
-	}
-	if term, err := r.jr.Term(commit); err == nil && members.HasQuorum(holders) {
-		r.skipping.safe = entryID{uint64(commit), term}
-	}
-}
-
-func (s *skipping) learn(safe entryID) {
-	if safe.index > s.safe.index {
-		s.safe = safe
-	}
-}
-
-// addSafe puts the last safe op into a heartbeat. Raft and earlier releases ignore those fields there.
-func (s *skipping) addSafe(m *raftpb.Message) {
-	if s.safe.index > 0 {
-		safe := s.safe
-		m.Index, m.LogTerm = &safe.index, &safe.term
-	}
-}
-
-func (r *Replica) tickSkipping() {
-	r.findSafe()
-	s := &r.skipping
-	s.delay, s.left = max(0, s.delay-1), max(0, s.left-1)
+func (s *skipping) tick() {
+	s.left = max(0, s.left-1)
 	if s.left == 0 {
 		s.target = nil
 	}
 }
 
-// askToSkip asks the full followers to skip the committed ops, if nothing can commit without them. The request is an offer of
-// a snapshot, whose data is the membership. A follower that has the op already acknowledges it.
-func (r *Replica) askToSkip() {
-	index := r.lineage.indexOf(r.committed)
-	term, err := r.jr.Term(index)
-	if err != nil || r.skipping.delay > 0 || !r.mustSendAppends() {
-		return
-	}
-	r.skipping.delay = r.cfg.HeartbeatTicks
-	for _, f := range r.space.followers {
-		if match, _ := r.node.Match(f.member); f.full && match < index {
-			m := r.node.OfferOf(f.member, index, term)
-			m.Snapshot.Data = codec.Encode(r.node.Members())
-			r.sendRaft([]*raftpb.Message{m})
-		}
-	}
-}
-
 // noteSkipRequest takes the data of an offer that Raft has accepted from the leader.
-func (r *Replica) noteSkipRequest(o consensus.Offer, data []byte) {
+func (d *fullDisk) noteSkipRequest(o consensus.Offer, data []byte) {
 	t := &skipTarget{entryID: entryID{uint64(o.Op), o.Term}}
 	if len(data) > 0 && codec.Decode(data, &t.members) == nil && t.members.Check() == nil {
-		r.planSkip(t)
+		d.planSkip(t)
 	}
 }
 
 // skipForSnapshot frees the journal of a stranded replica for a snapshot that does not fit. It reports whether it will.
-func (r *Replica) skipForSnapshot(m *transfer.Manifest) bool {
-	if !r.stranded() || r.jr.Bytes() <= r.leastRemoval() {
+func (d *fullDisk) skipForSnapshot(m *transfer.Manifest) bool {
+	if !d.ops.needsSnapshot() || d.ops.jr.Bytes() <= d.cfg.leastRemoval() {
 		return false
 	}
-	x, _, err := r.cfg.decodeExtra(m.Point.Extra)
-	return err == nil && r.planSkip(&skipTarget{entryID{uint64(r.lineage.indexOf(m.Point.Applied)), m.Term}, x.Members})
+	x, _, err := d.cfg.decodeExtra(m.Point.Extra)
+	return err == nil && d.planSkip(&skipTarget{entryID{uint64(d.ops.indexOf(m.Point.Applied)), m.Term}, x.Members})
 }
 
-func (r *Replica) planSkip(t *skipTarget) bool {
-	if !r.maySkip(t) {
+func (d *fullDisk) planSkip(t *skipTarget) bool {
+	if !d.maySkip(t) {
 		return false
 	}
-	r.skipping.target, r.skipping.left = t, r.cfg.ElectionTicks
+	d.skipping.target, d.skipping.left = t, d.cfg.ElectionTicks
 	return true
 }
 
 // maySkip reports whether the replica lacks a safe op up to t, and is in a state to skip.
-func (r *Replica) maySkip(t *skipTarget) bool {
-	safe := r.skipping.safe
+func (d *fullDisk) maySkip(t *skipTarget) bool {
+	safe := *d.safe
 	if t.index < safe.index {
 		safe = t.entryID
 	}
-	lacksSafe := safe.index > 0 && !r.holdsEntry(safe.index, safe.term) && t.term <= r.node.Status().Term
-	return lacksSafe && (r.space.reportsFull() || r.stranded()) && !r.group.joining && r.design.LogsPurges && r.discards.CanDiscard()
+	lacksSafe := safe.index > 0 && !d.ops.holdsEntry(safe.index, safe.term) && t.term <= d.raft.Status().Term
+	return lacksSafe && (d.reportsFull() || d.ops.needsSnapshot()) && !d.dir.Member.Joining && d.cfg.Design.Agrees() && d.discards.CanDiscard()
 }
 
-// skipDue reports whether the replica has a target, and may skip now.
-func (r *Replica) skipDue() bool {
-	if r.skipping.target == nil || r.fetch != nil && r.fetch.pull != nil { // a snapshot that fits is better
-		return false
+// confirmSkip reports whether the replica may still skip to its target, and drops the target if not.
+func (d *fullDisk) confirmSkip() bool {
+	if !d.maySkip(d.skipping.target) {
+		d.skipping.target = nil
 	}
-	// The journal must have all that Raft has accepted, and the engine must need none of it.
-	f := r.eng.Facts()
-	return !r.hasConsensusWork() && r.raft.stage == idle && r.upkeep.checkpoint == nil && !r.purger.Running() &&
-		f.Pending == nil && r.applied >= max(f.Front, r.lineage.baseLast())
+	return d.skipping.target != nil
 }
 
-// skipStep checkpoints the applied ops, or else skips and restarts Raft behind the gap. An error of the journal stops the replica.
-func (r *Replica) skipStep() error {
-	t := r.skipping.target
-	if !r.maySkip(t) {
-		r.skipping.target = nil
-		return nil
-	}
-	if r.upkeep.durable < r.applied {
-		return r.beginCheckpoint()
-	}
-	r.log.Warn("the disk is full, skipping committed ops",
-		"replica", r.cfg.ID, "partition", r.cfg.Partition, "op", r.lineage.opOf(op.Number(t.index)))
-	if err := r.jr.Skip(op.Number(t.index), t.term, codec.Encode(gapNote{Applied: r.applied, Members: t.members})); err != nil {
+// skip continues the journal after the target. A checkpoint must cover the applied ops. The caller must restart Raft.
+func (d *fullDisk) skip() error {
+	t := d.skipping.target
+	d.log.warn("the disk is full, skipping committed ops", "op", d.ops.opOf(op.Number(t.index)))
+	if err := d.ops.jr.Skip(op.Number(t.index), t.term, codec.Encode(gapNote{Applied: d.ops.applied, Members: t.members})); err != nil {
 		return err
 	}
-	r.out.Synced, r.upkeep.unlink = true, true
-	r.skipping.target, r.applier, r.sched.applyErr = nil, applier{}, nil
-	return r.startNode()
+	d.skipping.target, d.ops.applyErr = nil, nil
+	return nil
 }
 
-// resumePoint returns the Raft index after which the replica follows the log, and the membership as of that index. If the
-// checkpoint is older than the gap, it is damaged, and package consensus refuses to start from it.
-func (r *Replica) resumePoint() (op.Number, consensus.Membership, error) {
+// resumePoint returns the Raft index after which the replica follows the log, and the membership as of that index. Its argument is the
+// membership as of the last applied op. If the checkpoint is older than the gap,
+// it is damaged, and package consensus refuses to start from it.
+func (l *opLog) resumePoint(applied consensus.Membership) (op.Number, consensus.Membership, error) {
 	var gap gapNote
-	if note := r.jr.Gap(); note != "" {
+	if note := l.jr.Gap(); note != "" {
 		if err := codec.Decode([]byte(note), &gap); err != nil {
 			return 0, gap.Members, fmt.Errorf("%w: decode the record of a gap in the journal: %w", corrupt.ErrCorrupt, err)
 		}
-		if gap.Applied <= r.applied {
-			return r.jr.First() - 1, gap.Members, nil
+		if gap.Applied <= l.applied {
+			return l.jr.First() - 1, gap.Members, nil
 		}
 	}
-	return r.lineage.indexOf(r.applied), r.group.applied, nil
+	return l.indexOf(l.applied), applied, nil
 }

@@ -48,7 +48,7 @@ func strandedFollower(t *testing.T, change func(*Config)) (c *cluster, leader, s
 	stored := c.ask(&op.Request{Kind: op.StoreBookmark, Key: op.Key{Kind: op.Group, ID: 1}, At: op.Position{Offset: 99}, Bare: true})
 	c.passTicks(3 * c.cfg.ElectionTicks)
 	require.Contains(t, c.answers, stored)
-	require.True(t, c.replicas[small-1].hasGap())
+	require.True(t, c.replicas[small-1].member().ops.hasGap())
 	return c, leader, small, other
 }
 
@@ -141,7 +141,7 @@ func TestStrandedReplicaPassesOnTheOpsThatOnlyItHas(t *testing.T) {
 func TestStrandedFollowerRefusesASnapshotForABase(t *testing.T) {
 	c, _, small, other := strandedFollower(t, smallFiles(Advance))
 	r := c.replicas[small-1]
-	r.lineage.spans = []datadir.Span{{Incarnation: 1, Last: 1, Agreed: 1}} // an inherited log without ops
+	r.member().ops.spans = []datadir.Span{{Incarnation: 1, Last: 1, Agreed: 1}} // an inherited log without ops
 	c.events = nil
 	request := &Message{From: other, To: small, Incarnation: 1, Member: 99, Base: &BasePart{}, Transfer: &transfer.Message{Request: &transfer.Request{}}}
 	_, err := r.Step(Input{Message: request})
@@ -154,10 +154,10 @@ func TestStrandedFollowerSkipsAgain(t *testing.T) {
 	require.NoError(t, c.boot(other))
 	c.passTicks(2 * c.cfg.HeartbeatTicks)
 	r := c.replicas[small-1]
-	last := r.lastOp()
+	last := r.member().ops.last()
 	require.Equal(t, op.OK, c.append(numbered(100)).Code)
 	c.passTicks(2 * c.cfg.HeartbeatTicks)
-	require.Equal(t, last, r.lastOp())
+	require.Equal(t, last, r.member().ops.last())
 	c.crash(other, false)
 	c.remove(deleteBelow(95), 95, 101, c.passTicks)
 }
@@ -170,7 +170,7 @@ func TestNoReplicaSkipsAnOpThatIsNotSafe(t *testing.T) {
 	c.crash(other, false)
 	c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(numbered(100))}})
 	c.passTicks(10 * c.cfg.ElectionTicks)
-	require.True(t, c.replicas[small-1].hasGap())
+	require.True(t, c.replicas[small-1].member().ops.hasGap())
 	require.EqualValues(t, 101, c.replicas[c.leader()-1].View().Facts.End)
 
 	c.crash(small, false)
@@ -179,7 +179,7 @@ func TestNoReplicaSkipsAnOpThatIsNotSafe(t *testing.T) {
 	for range 20 {
 		c.askAll(&op.Request{Kind: op.Register})
 		c.passTicks(c.cfg.ElectionTicks)
-		require.False(t, c.replicas[other-1].hasGap())
+		require.False(t, c.replicas[other-1].member().ops.hasGap())
 	}
 }
 
@@ -191,11 +191,11 @@ func TestInstallKeepsTheEntriesAfterTheSnapshot(t *testing.T) {
 		})
 		c.setFree(small, 1<<20)
 		r := c.replicas[small-1]
-		for !r.fetched() {
-			c.turn(r.fetched, none)
+		for !r.member().download.fetched() {
+			c.turn(r.member().download.fetched, none)
 		}
 		c.ask(&op.Request{Kind: op.Register})
-		for snapshot := r.fetch.pull.Manifest().Point.Applied; r.lastOp() <= snapshot || r.hasConsensusWork(); {
+		for snapshot := r.member().download.fetch.pull.Manifest().Point.Applied; r.member().ops.last() <= snapshot || r.member().raft.hasWork(); {
 			for id := 1; id <= 3; id++ {
 				c.step(id, Input{Work: true, Job: Agree})
 			}
@@ -204,15 +204,15 @@ func TestInstallKeepsTheEntriesAfterTheSnapshot(t *testing.T) {
 			}
 			c.inbox = nil
 		}
-		last := r.lastOp()
-		for r.hasGap() {
+		last := r.member().ops.last()
+		for r.member().ops.hasGap() {
 			c.step(small, Input{Work: true, Job: Install})
 		}
-		require.Equal(t, last, r.lastOp())
+		require.Equal(t, last, r.member().ops.last())
 		c.crash(small, policy == Policy{})
 		c.bootSmall(small)
 		require.NoError(t, c.replicas[small-1].Report().Suspect)
-		require.Equal(t, last, c.replicas[small-1].lastOp())
+		require.Equal(t, last, c.replicas[small-1].member().ops.last())
 	}
 }
 
@@ -229,18 +229,18 @@ func strandedAtAPoll(t *testing.T, appends int) (c *cluster, leader, small int) 
 	c.setFree(small, 64_000+smallReserve)
 	c.appendNumbered(44)
 	require.Equal(t, op.OK, c.do(pollByTime(1, 0)).Code)
-	poll := c.replicas[leader-1].lastOp()
+	poll := c.replicas[leader-1].member().ops.last()
 	c.appendNumbered(appends)
 	require.Equal(t, op.OK, c.do(deleteBelow(24)).Code)
 	r := c.replicas[small-1]
-	for ticks := 0; r.lastOp() < poll; ticks++ {
+	for ticks := 0; r.member().ops.last() < poll; ticks++ {
 		require.Less(t, ticks, 2*idleTicks)
 		c.turn(never, func(m *Message) bool { // it gets nothing from the log before its discard, and no snapshot afterwards
-			return m.To == small && (m.Raft.GetType() == raftpb.MsgApp && r.discards.Record() == nil && r.fetch != nil ||
-				m.Transfer != nil && r.discards.Record() != nil)
+			return m.To == small && (m.Raft.GetType() == raftpb.MsgApp && r.member().discards.Record() == nil && r.member().download.fetch != nil ||
+				m.Transfer != nil && r.member().discards.Record() != nil)
 		})
 	}
-	require.True(t, r.stranded())
+	require.True(t, r.member().ops.needsSnapshot())
 	return c, leader, small
 }
 
@@ -254,7 +254,7 @@ func TestPollBeforeARemovalFromAManifestIsTaken(t *testing.T) {
 func TestLogThatIsStrandedAtAPollIsNotIntact(t *testing.T) {
 	c, _, small := strandedAtAPoll(t, 0)
 	r := c.replicas[small-1]
-	require.False(t, r.lacksRemoval())
+	require.False(t, r.member().disk.lacksRemoval())
 	require.False(t, r.Standing().Evidence.Intact)
 	require.False(t, c.lastWord(small).Evidence.Intact)
 }

@@ -72,13 +72,13 @@ func TestFollowerWithAFullDiskLagsUntilAPurge(t *testing.T) {
 		require.Equal(t, behind+1, c.fill(behind+1))
 		c.passTicks(100)
 		require.Less(t, c.diskBytes(small), int64(size+5000))
-		require.Less(t, c.replicas[small-1].applied, c.replicas[leader-1].applied)
+		require.Less(t, c.replicas[small-1].member().ops.applied, c.replicas[leader-1].member().ops.applied)
 		require.False(t, c.replicas[leader-1].View().DiskFull)
 
 		c.purgeFirst()
 		c.passTicks(100)
 		require.Less(t, c.diskBytes(small), int64(1000))
-		require.Equal(t, c.replicas[leader-1].applied, c.replicas[small-1].applied)
+		require.Equal(t, c.replicas[leader-1].member().ops.applied, c.replicas[small-1].member().ops.applied)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestPurgeCommitsWithAFullFollowerWhenTheOtherIsDown(t *testing.T) {
 		small, other := leader%3+1, (leader+1)%3+1
 		c.limitDisk(small, 30_000)
 		require.Equal(t, messages, c.fill(messages))
-		require.Less(t, c.replicas[small-1].applied, c.replicas[leader-1].applied)
+		require.Less(t, c.replicas[small-1].member().ops.applied, c.replicas[leader-1].member().ops.applied)
 		c.crash(other, false)
 		c.passTicks(100)
 		require.Equal(t, leader, c.leader())
@@ -136,7 +136,7 @@ func TestLeaderLearnsOfASnapshotThatAFullFollowerAskedFor(t *testing.T) {
 
 	require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Register}).Code)
 	c.passTicks(100)
-	require.Equal(t, leader.applied, c.replicas[small-1].applied)
+	require.Equal(t, leader.member().ops.applied, c.replicas[small-1].member().ops.applied)
 }
 
 // The partition stays empty, so no removal deletes anything. The follower takes a short append into its reserve, and
@@ -153,6 +153,6 @@ func TestFullFollowerPassesAnAppendWithoutEffect(t *testing.T) {
 		require.Equal(t, op.SessionExpired, c.do(stale).Code)
 		c.purgeFirst()
 		c.passTicks(2 * longTicks)
-		require.Equal(t, leader.applied, small.applied, bytes)
+		require.Equal(t, leader.member().ops.applied, small.member().ops.applied, bytes)
 	}
 }

@@ -30,11 +30,11 @@ func TestReconcilerDoesNotSpin(t *testing.T) {
 					}
 				}
 			}
-			last := r.jr.Last()
+			last := r.member().ops.jr.Last()
 			k.step(l, Input{Intents: []Intent{c.in}})
 			for range 20 { // less than it takes to see that nobody answers
 				steps := 0
-				for ; r.hasWork(); steps++ {
+				for ; r.mode.hasWork(); steps++ {
 					require.Less(t, steps, 10)
 					k.step(l, Input{Work: true})
 				}
@@ -43,9 +43,9 @@ func TestReconcilerDoesNotSpin(t *testing.T) {
 				k.step(l, Input{Tick: true})
 				k.step(l, Input{Intents: []Intent{c.in}}) // the same intent again
 			}
-			require.True(t, r.raft.leading)
-			require.EqualValues(t, c.proposed, r.jr.Last()-last)
-			require.Len(t, r.purger.Intents(), 1, "and it is not forgotten")
+			require.True(t, r.member().raft.leading)
+			require.EqualValues(t, c.proposed, r.member().ops.jr.Last()-last)
+			require.Len(t, r.Intents(), 1, "and it is not forgotten")
 		})
 	}
 }

@@ -36,7 +36,7 @@ func TestStagingInAFormerDataDirectory(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, record.Write(fs, "test", "p0/h1/offer", cfg.identity(), m.Encode()))
 	require.NoError(t, c.boot(id))
-	require.Equal(t, "h1", c.replicas[id-1].dir.Staging)
+	require.Equal(t, "h1", c.replicas[id-1].directory().Staging)
 	c.reach("everything is everywhere", c.whole)
 	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	require.Equal(t, "h1", c.replicas[id-1].View().Home)
@@ -61,14 +61,14 @@ func TestStagingDirectoryIsReusedWithoutCompaction(t *testing.T) {
 	c.cfg.Compact = Compaction{}
 	for range 3 {
 		require.NoError(t, c.boot(id))
-		c.reach("a pull", func() bool { f := c.replicas[id-1].fetch; return f != nil && f.pull != nil })
-		require.Equal(t, "h1", c.replicas[id-1].dir.Staging)
+		c.reach("a pull", func() bool { f := c.replicas[id-1].member().download.fetch; return f != nil && f.pull != nil })
+		require.Equal(t, "h1", c.replicas[id-1].directory().Staging)
 		c.crash(id, false)
 	}
 	require.NoError(t, c.disks[id-1].FS().Mkdir("test", "p0/h0"))
 	require.NoError(t, c.boot(id))
 	c.reach("everything is everywhere", c.whole)
-	c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
+	c.reach("reclaimed", func() bool { return !c.replicas[id-1].member().download.oldDirs })
 	names, err := c.disks[id-1].FS().List("p0")
 	require.NoError(t, err)
 	require.Equal(t, []string{"h1/", "member"}, names)

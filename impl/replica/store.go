@@ -1,11 +1,7 @@
 package replica
 
 import (
-	"slices"
-
-	"purgelab/impl/internal/memberid"
 	"purgelab/impl/storage/engine"
-	"purgelab/model/op"
 )
 
 // With Config.Engine, the messages may be in a store (engine.Remote). The replica hands every
@@ -28,149 +24,73 @@ import (
 // writer has fenced it (engine.ErrFenced), and if a call fails that it had to wait for
 // (engine.ErrUnavailable); after the latter it may be opened again.
 
-// storeDelay is the number of ticks before work that waits for the message database is retried. The
-// work is retried sooner if a database call finishes.
-const storeDelay = 1
-
-// storeState is the replica's state for working with a store, a database that holds its messages in
-// place of segment files.
-type storeState struct {
-	remote engine.Remote  // nil if the messages are in files
-	unsent []unsentAnswer // in the order in which they were made
+// messageStore is the database that holds a replica's messages in place of segment files, if there is one.
+type messageStore struct {
+	remote        engine.Remote // nil if the messages are in files
+	ops           *opLog
+	storageErrors bool // see Config
 }
 
-// unsentAnswer is an answer to a client that is held back until the database that holds the
-// messages has committed the ops that the answer depends on.
-type unsentAnswer struct {
-	Answer
-	needs  op.Number
-	read   bool // the request has no effect
-	append bool // the answer may be sent earlier, if the store keeps up
-}
-
-// storeStatus returns the status of the external database that stores the messages, such as the
-// last op that it has stored. If segment files are used instead, all applied ops count as stored.
-func (r *Replica) storeStatus() engine.StoreStatus {
-	s := engine.StoreStatus{Fenced: true, Accepts: true, Stored: r.applied}
-	if r.store.remote != nil {
-		s = r.store.remote.Status()
+// status returns the status of the store, such as the last op that it has stored. With segment files,
+// all applied ops count as stored.
+func (s *messageStore) status() engine.StoreStatus {
+	status := engine.StoreStatus{Fenced: true, Accepts: true, Stored: s.ops.applied}
+	if s.remote != nil {
+		status = s.remote.Status()
 	}
-	if s.Outage == nil && r.cfg.StorageErrors {
-		s.Outage = r.sched.applyErr
+	if status.Outage == nil && s.storageErrors {
+		status.Outage = s.ops.applyErr
 	}
-	return s
+	return status
 }
 
-// refusesForOutage reports whether a request gets StorageError because the message store is down. A
-// follower that knows the leader redirects the client instead. A purge that the metadata plane has
-// already committed is not refused, because it takes effect whatever the answer.
-func (r *Replica) refusesForOutage(req *op.Request) bool {
-	if r.storeStatus().Outage == nil || req.Kind == op.Purge && r.design.UsesIntents {
-		return false
-	}
-	return r.raft.leading || r.node.Status().Leader == 0
-}
-
-func (r *Replica) answerOnceStored(a unsentAnswer) {
-	if r.store.remote == nil {
-		r.sendAnswer(a.Answer)
-	} else if !r.tryAnswer(&a, r.store.remote.Status()) {
-		r.store.unsent = append(r.store.unsent, a)
+// sweep deletes obsolete messages from the external database. Each of the replica's data
+// directories has its own set of messages there, which becomes obsolete when the directory is
+// replaced, as by a snapshot install.
+func (s *messageStore) sweep() {
+	if s.remote != nil {
+		s.remote.Sweep()
 	}
 }
 
-// tryAnswer sends a delayed client reply if it can, and reports whether the client was answered. A
-// reply waits until the external message database has committed the ops that it depends on. The
-// reply to an append goes out earlier if the database is accepting commits and its backlog is
-// small. During a database outage, a read gets an error instead of waiting.
-func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bool) {
-	switch {
-	case a.needs <= status.Stored, a.append && status.KeepingUp:
-		r.sendAnswer(a.Answer)
-	case a.read && status.Outage != nil:
-		r.refuse(a.Token, op.StorageError)
-	default:
-		return false
-	}
-	return true
-}
-
-// takeCalls returns the queued requests to the external database, such as Postgres, that stores the
-// messages. The replica does not run them itself; the caller of Replica.Step does.
-func (r *Replica) takeCalls() []*engine.Call {
-	r.dir.Calls.Linger = r.running() && len(r.store.unsent) == 0 && len(r.reads.active) == 0 &&
-		r.upkeep.checkpoint == nil && !r.purger.Running()
-	return r.dir.Calls.Take()
-}
-
-// callFinished passes the result of a call to the message database to the storage engine.
-func (r *Replica) callFinished(c *engine.Call) error {
-	if r.running() && r.store.remote != nil {
-		r.store.remote.Keep(r.dir.OtherPaths())
-		if retainer, ok := r.store.remote.(engine.Retainer); ok {
-			retainer.Retain(r.group.joining)
-		}
-	}
+// finishCall passes the result of a store's call to the storage engine.
+func finishCall(c *engine.Call, log *logger) error {
 	if err := c.Finish(); err != nil {
 		return err
 	}
 	if err := c.Err(); err != nil {
-		r.warnRetry("store call failed", err)
-	}
-	for _, delay := range []*int{&r.sched.applyDelay, &r.sched.upkeepDelay} {
-		if *delay == storeDelay {
-			*delay = 0
-		}
-	}
-	r.wakePending()
-	switch {
-	case r.running():
-		status := r.storeStatus()
-		r.store.unsent = slices.DeleteFunc(r.store.unsent, func(a unsentAnswer) bool { return r.tryAnswer(&a, status) })
-		r.checkServing()
-		if f := r.fetch; f != nil && f.pull != nil {
-			r.requestNext(memberid.Machine(f.from))
-		}
-	case r.copy.pull != nil && r.copy.pullFrom != 0:
-		if q := r.copy.pull.Ask(false); q != nil {
-			r.sendBaseRequest(q)
-		}
+		log.warnRetry("store call failed", err)
 	}
 	return nil
 }
 
-// onlyBehindStore reports whether a restarted leader is ready to serve, except that it has yet to
-// replay ops that its external message database already holds. Such a leader may still send
-// snapshots. To commit those ops again, it may need a follower that must first install one.
-func (r *Replica) onlyBehindStore() bool {
-	return r.store.remote != nil && r.raft.leading && r.storeStatus().Fenced &&
-		r.purger.CanServe() && r.applied >= r.lineage.baseLast()
+// callFinished takes the result of a store's call, and resumes the work that has waited for it.
+func (m *member) callFinished(c *engine.Call) error {
+	if m.store.remote != nil {
+		m.store.remote.Keep(m.dir.OtherPaths())
+		if retainer, ok := m.store.remote.(engine.Retainer); ok {
+			retainer.Retain(m.dir.Member.Joining)
+		}
+	}
+	if err := finishCall(c, &m.log); err != nil {
+		return err
+	}
+	m.sched.apply.wake()
+	m.sched.upkeep.wake()
+	m.wakePending()
+	m.answers.sendStored()
+	m.checkServing()
+	m.download.requestNext()
+	return nil
 }
 
-// wakePending retries the reads and snapshot transfers that were waiting for the message database
-// (engine.ErrPending).
-func (r *Replica) wakePending() {
-	for _, rd := range r.reads.active {
-		rd.pending = false
-	}
-	if r.offers.sender != nil {
-		r.offers.sender.Wake()
-	}
-	if r.copy != nil {
-		r.copy.pending = false
-	}
+// wakePending retries the reads and snapshot transfers that have got engine.ErrPending.
+func (m *member) wakePending() {
+	m.reads.wake()
+	m.offers.wake()
 }
 
-func (r *Replica) tickStore() {
-	r.dir.Calls.Tick()
-	r.wakePending()
-}
-
-// sweepStore deletes obsolete messages from the external database. Each of the replica's data
-// directories has its own set of messages there, which becomes obsolete when the directory is
-// replaced, as by a snapshot install.
-func (r *Replica) sweepStore() {
-	if r.store.remote != nil {
-		r.store.remote.Sweep()
-	}
+// storeMayLinger reports whether nothing waits for the store's next commit, which may then gather more ops.
+func (m *member) storeMayLinger() bool {
+	return len(m.answers.unsent) == 0 && len(m.reads.active) == 0 && m.upkeep.checkpoint == nil && !m.purger.Running()
 }

@@ -141,8 +141,8 @@ func TestDiscardedDownloadLosesItsLog(t *testing.T) {
 	x.deliver(x.answers()...)
 	x.work()
 	require.Len(t, storedLogs(x.store), len(before)+1)
-	x.abandonFetch()
-	x.discardStaged()
+	x.member().download.abandon()
+	x.member().download.discardStaged()
 	x.idle(5)
 	require.Equal(t, before, storedLogs(x.store))
 }
@@ -171,7 +171,7 @@ func TestSweepAtStartup(t *testing.T) {
 func TestFailedSweepIsLogged(t *testing.T) {
 	c, s := newStoreReplica(t)
 	var log bytes.Buffer
-	c.replicas[0].log = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})
+	c.replicas[0].cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})
 	for _, fault := range []memstore.Fault{memstore.None, memstore.RequestLost} {
 		s.Inject = func(string, string) memstore.Fault { return fault }
 		c.step(1, Input{Work: true, Job: Sweep})
@@ -184,7 +184,7 @@ func TestFailedSweepIsLogged(t *testing.T) {
 func TestSweepWithoutARetainer(t *testing.T) {
 	c, _ := newStoreReplica(t)
 	r := c.replicas[0]
-	r.store.remote = struct{ engine.Remote }{r.store.remote}
+	r.member().store.remote = struct{ engine.Remote }{r.member().store.remote}
 	require.Equal(t, op.OK, c.append("g").Code)
 }
 

@@ -20,9 +20,9 @@ func TestTooLargeSnapshotWarnsOnce(t *testing.T) {
 	c.history(5, 0)
 	r := c.replicas[c.leader()-1]
 	var out bytes.Buffer
-	r.log = hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Warn})
+	r.cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Warn})
 	warningsAfter := func(reason transfer.Reason) int {
-		require.NoError(t, r.cannotOffer(&transfer.Refusal{Reason: reason, What: "manifest size in bytes", Want: 1, Got: 2}))
+		require.NoError(t, r.member().offers.cannotOffer(&transfer.Refusal{Reason: reason, What: "manifest size in bytes", Want: 1, Got: 2}))
 		return strings.Count(out.String(), "cannot offer a snapshot")
 	}
 	require.Equal(t, 0, warningsAfter(transfer.Behind))

@@ -72,55 +72,69 @@ type View struct {
 
 // View returns a summary of the replica.
 func (r *Replica) View() View {
-	v := View{ID: r.cfg.ID, Member: r.dir.Member.ID, Incarnation: r.cfg.Incarnation, Joining: r.group.joining, Sealed: r.sealed != nil, Copying: r.copy != nil}
-	if r.copy != nil && r.copy.log != nil {
-		v.BaseCopied = r.copy.log.Last()
+	own := &r.mode.opened().dir.Member
+	v := View{ID: r.cfg.ID, Member: own.ID, Incarnation: r.cfg.Incarnation, Joining: own.Joining}
+	switch m := r.mode.(type) {
+	case *baseCopy:
+		v.Copying = true
+		if m.jr != nil {
+			v.BaseCopied = m.jr.Last()
+		}
+	case *sealedReplica:
+		v.Sealed, v.Copying = true, m.withoutBase
+	case *member:
+		m.describe(&v)
 	}
-	if !r.running() {
-		return v
-	}
-	st := r.node.Status()
-	v.Home, v.Base = r.dir.Member.DataDir, r.lineage.baseLast()
-	v.Role, v.Term, v.Committed, v.Last = st.Role, st.Term, r.lineage.opOf(st.Commit), r.lastOp()
-	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
-	v.Leader, v.LeaderCommitted = memberid.Machine(st.Leader), r.lineage.opOf(max(st.Commit, r.raft.announced))
-	v.Offers, _ = r.offers.lowest()
-	v.Staging, v.JournalFile = r.dir.Staging, r.jr.FirstFile()
-	v.Compacted = r.jr.First() > journal.Bootstrap+1
-	if e := r.dir.Member.KeptLog; r.group.joining && e.Worth() == evidence.Counts {
-		v.Kept = r.lineage.opOf(e.Last)
-	}
-	v.Agreeing, v.Syncing = r.hasConsensusWork(), r.raft.stage == written && r.raft.batch.MustSync
-	v.Idle = !r.hasWork() && !r.sched.delayed() && len(r.store.unsent) == 0
-	v.Fencing = !r.storeStatus().Fenced
-	v.Outage, v.Removal = r.storeStatus().Outage, r.storeStatus().Removal.Add(r.removal.status)
-	v.DiskFull = r.space.full || r.stranded() || !r.raft.leading && r.space.reportsFull() || r.raft.leading && r.needsFullFollower()
-	v.AwaitsRoom = r.awaitsRoom() || r.space.shortage.ticks > 0 || r.stranded()
-	v.NoRoom, v.Discarded = r.noRoom(), r.discards.Record() != nil || r.discards.Saved()
-	v.Skips = r.skipping.target != nil || r.hasGap()
 	return v
+}
+
+func (m *member) describe(v *View) {
+	st := m.raft.Status()
+	v.Home, v.Base = m.dir.Member.DataDir, m.ops.baseLast()
+	v.Role, v.Term, v.Committed, v.Last = st.Role, st.Term, m.ops.opOf(st.Commit), m.ops.last()
+	v.Serving, v.Purging, v.Facts = m.serving, m.purger.Running(), m.eng.Facts()
+	v.Leader, v.LeaderCommitted = memberid.Machine(st.Leader), m.ops.opOf(max(st.Commit, m.raft.announced))
+	v.Offers, _ = m.offers.lowest()
+	v.Staging, v.JournalFile = m.dir.Staging, m.ops.jr.FirstFile()
+	v.Compacted = m.ops.jr.First() > journal.Bootstrap+1
+	if e := m.dir.Member.KeptLog; m.dir.Member.Joining && e.Worth() == evidence.Counts {
+		v.Kept = m.ops.opOf(e.Last)
+	}
+	v.Agreeing, v.Syncing = m.raft.hasWork(), m.raft.stage == written && m.raft.batch.MustSync
+	v.Idle = !m.hasWork() && !m.sched.delayed() && len(m.answers.unsent) == 0
+	v.Fencing = !m.store.status().Fenced
+	v.Outage, v.Removal = m.store.status().Outage, m.store.status().Removal.Add(m.upkeep.removal.status)
+	v.DiskFull = m.disk.full || m.ops.needsSnapshot() || !m.raft.leading && m.disk.reportsFull() || m.raft.leading && m.followers.needFullOne()
+	v.AwaitsRoom = m.ops.awaitsRoom() || m.disk.shortage.ticks > 0 || m.ops.needsSnapshot()
+	v.NoRoom, v.Discarded = m.disk.noRoom(), m.discards.Record() != nil || m.discards.Saved()
+	v.Skips = m.disk.skipping.target != nil || m.ops.hasGap()
 }
 
 // TransfersLeadership reports whether the replica is handing its leadership to another. It cannot
 // propose until the other takes over or an election timeout has passed.
-func (r *Replica) TransfersLeadership() bool { return r.running() && r.node.Transferring() }
+func (r *Replica) TransfersLeadership() bool {
+	m := r.member()
+	return m != nil && m.raft.Transferring()
+}
 
 // Bookmarks returns the bookmarks of the current generation, sorted by key.
 func (r *Replica) Bookmarks() []engine.BookmarkEntry {
-	if r.eng == nil {
+	m := r.member()
+	if m == nil {
 		return nil
 	}
-	return r.eng.Bookmarks()
+	return m.eng.Bookmarks()
 }
 
 // Records reads up to max applied messages, starting at offset from, for comparison with other
 // replicas.
 func (r *Replica) Records(from op.Offset, max int) ([]op.Record, error) {
-	if r.eng == nil {
+	m := r.member()
+	if m == nil {
 		return nil, nil
 	}
-	if r.store.remote != nil {
-		return r.store.remote.ReadNow(from, max)
+	if m.store.remote != nil {
+		return m.store.remote.ReadNow(from, max)
 	}
-	return r.eng.Read(from, max)
+	return m.eng.Read(from, max)
 }

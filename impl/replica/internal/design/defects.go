@@ -12,7 +12,7 @@ import (
 // before its election.
 func (p *Purger) defectForgetIntents() {
 	if p.defects.Has(defect.IntentForgotten) {
-		p.intents = nil
+		*p.intents = nil
 	}
 }
 
