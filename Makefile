@@ -171,7 +171,7 @@ RANDOM_SPECS ?= 3000
 prove: tools ## prove the self-contained modules with Z3, and test the prover against TLC and planted bugs
 	$(BIN) spec prove
 	$(GO) test -timeout 30m ./traces/tlc/proof -random $(RANDOM_SPECS)
-	$(GO) test -timeout 30m ./traces/internal/...
+	$(GO) test -timeout 30m ./traces/tlc/internal/...
 
 spec: tools ## model-check the specification, smoke tier
 	$(BIN) spec check --tier smoke
