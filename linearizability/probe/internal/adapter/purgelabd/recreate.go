@@ -30,12 +30,6 @@ func (b *broker) Recreate(ctx context.Context) error {
 	}
 	deletion := old.purger.number(request{http.MethodDelete, c.path, map[string]any{}})
 	r, err := c.insist(ctx, deletion)
-	numbered := r.Code != op.BadRequest.String()
-	if !numbered { // an older server rejects a session on a topic deletion
-		if r, err = c.insist(ctx, request{http.MethodDelete, c.path, nil}); r.Code == op.UnknownPartition.String() {
-			err = nil // an earlier attempt deleted the topic
-		}
-	}
 	if err != nil {
 		return refusal("deletion of the topic", &r, err)
 	}
@@ -55,11 +49,9 @@ func (b *broker) Recreate(ctx context.Context) error {
 		return errors.New("the new topic lists too few partitions")
 	}
 	b.incarnation.Store(uint32(r.Partitions[b.probed()].Incarnation))
-	if numbered {
-		// A late retry must not delete the new topic. The requests that follow check this.
-		if r, err := c.insist(ctx, deletion); !r.final() {
-			return err
-		}
+	// A late retry must not delete the new topic. The requests that follow check this.
+	if r, err := c.insist(ctx, deletion); !r.final() {
+		return err
 	}
 	return c.refusesLeftovers(ctx, old)
 }

@@ -47,7 +47,7 @@ var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib
 const compactOps, fileKiB = 16, 2
 
 // quickElections shortens the election timeout to 300 ms, so that a short fault replaces a leader. Unlike
-// --election-timeout, every release of purgelabd has this flag.
+// --election-timeout, it stays valid if the user's arguments set a longer tick.
 var quickElections = []string{"--tick", "10ms"}
 
 func checkServer(s *adapter.Server) error {
