@@ -199,7 +199,7 @@ traces-all: tools ## validate 2,160 traces of all designs, policies, cluster siz
 	  $(BIN) trace generate --design $$d --messages $$m --bookmarks $$b --replicas $$n --faults $$f --compact-ops $$c --seed $$seed --ops 60 --count 6 --out $(OUT)/traces-all/$$d-$$m-$$b-$$n-$$f-$$c >/dev/null; seed=$$((seed + 6)); \
 	done; done; done; done; done; done
 	$(BIN) trace validate $(OUT)/traces-all/*/*.ndjson
-	$(BIN) sweep --vary --seeds 1..500 --traces --out $(OUT)/traces-all/varied
+	$(BIN) sweep --vary --variant= --seeds 1..500 --traces --out $(OUT)/traces-all/varied
 	$(BIN) sweep --vary --variant in-place --seeds 1..200 --traces --out $(OUT)/traces-all/in-place
 
 coverage: tools ## require traces and models to exercise every action: out/coverage.md
@@ -267,7 +267,7 @@ agree: ## compare both checkers with exhaustive searches on small random histori
 
 sweep: build ## fault-injected runs over the seeds SWEEP: of three replicas, and with varied settings and variants
 	$(BIN) sweep --seeds $(SWEEP) --replicas 3 --faults all --clients 4 --ops 300 --out $(OUT)/sweep
-	$(BIN) sweep --seeds $(SWEEP) --vary --variant any --out $(OUT)/sweep-varied
+	$(BIN) sweep --seeds $(SWEEP) --vary --out $(OUT)/sweep-varied
 
 policies: build ## sweep every durability policy and cluster size over the seeds POLICIES
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies

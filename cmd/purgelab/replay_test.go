@@ -142,6 +142,7 @@ func TestRunReplayCarriesEverySetting(t *testing.T) {
 		strings.Fields("--purge-ack mixed --hold --recreate 1 --compact-ops 4 --faults all --defect sessions-lost-at-purge --tune sessions=4"),
 		{"--design", "reset-record", "--variant", replica.VariantNames[0], "--timeout", "1ns", "--checker", "fast"},
 		{"--vary", "--recreate", "0"},
+		{"--vary", "--variant=", "--recreate", "0"},
 		{"--explore"},
 		{"--faults", "elections"},
 		{"--workload", "-it's a workload"},

@@ -33,10 +33,10 @@ func newRunCmd() *cobra.Command {
 linearizability against the sequential model, and the replicas are checked against
 the invariants while they run. The same seed and flags reproduce the run exactly.
 
-With --vary, the seed also chooses every setting that no flag fixes: design, policies,
-sizes, faults, compaction, limits, clock skew and fsync mode. The run prints them as
-flags, which reproduce it without --vary. Add --variant any to include the variant
-in-place in that choice. With --explore, the seed chooses as in the default sweep.
+With --vary, the seed also chooses every setting that no flag fixes: design, variant,
+policies, sizes, faults, compaction, limits, clock skew and fsync mode. The run prints
+them as flags, which reproduce it without --vary. Add --variant= to leave out the
+variant in-place. With --explore, the seed chooses as in the default sweep.
 
 The line "tested" counts the situations that 'purgelab sweep --help' describes.
 

@@ -61,8 +61,8 @@ func (f *runFlags) add(cmd *cobra.Command) {
 		}
 	}
 	fs.StringVar(&f.variant, "variant", "", replica.VariantInPlace+" for the ordered design; for reset-record, a comma-separated list of "+strings.Join(replica.VariantNames, ", ")+
-		"; with --vary, "+run.AnyVariant+" lets the seed choose whether to purge in place")
-	completeList(cmd, "variant", append([]string{replica.VariantInPlace, run.AnyVariant}, replica.VariantNames...))
+		"; with --vary, an empty value keeps the seed from choosing "+replica.VariantInPlace)
+	completeList(cmd, "variant", append([]string{replica.VariantInPlace}, replica.VariantNames...))
 	fs.StringVar(&f.workload, "workload", "", "replay the client requests in this `file` instead of generating them")
 	fs.IntVar(&f.partitions, "partitions", 1, "number of partitions")
 	fs.IntVar(&f.clients, "clients", 4, "number of concurrent clients")
@@ -169,6 +169,9 @@ func leaveOpen(s *run.Settings, given func(flag string) bool) {
 	}
 	// Zero is a valid value of these flags, so Fixed must list them to keep the seed from choosing them.
 	fixed := slices.DeleteFunc([]string{"compact-ops", "hold", "recreate"}, func(flag string) bool { return !given(flag) })
+	if given("variant") && s.Variant == "" && !s.Explore {
+		fixed = append(fixed, "variant")
+	}
 	s.Vary, s.Fixed = true, strings.Join(fixed, ",")
 }
 

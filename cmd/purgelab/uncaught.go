@@ -20,7 +20,7 @@ func warnUncaught(cmd *cobra.Command, s *run.Settings, v verdict.Verdict, e *sim
 	name := defect.CurrentName(s.Defect)
 	example := defectExample(name)
 	// The variant in-place shares its storage engine, and so some defects, with reset-record.
-	mayBeFlat := s.Design == "reset-record" || s.Variant != "" || s.Explore && s.Design != "advance"
+	mayBeFlat := s.Design == "reset-record" || s.Variant != "" || s.Vary && s.Design != "advance"
 	reason := "this design, these settings and these seeds never reached it, or it did no harm there"
 	switch {
 	case strings.Contains(example, "--design reset-record") && !mayBeFlat:

@@ -14,7 +14,7 @@ import (
 func TestLeadershipTransfers(t *testing.T) {
 	runs, transfers := seeds.OrFewer(uint64(100), 8), 0
 	for seed := uint64(1); seed <= runs; seed++ {
-		s := Settings{Seed: seed, Vary: true, Replicas: 3 + 2*int(seed%4/3), Ops: 100, NoTrace: true}
+		s := Settings{Seed: seed, Vary: true, Fixed: "variant", Replicas: 3 + 2*int(seed%4/3), Ops: 100, NoTrace: true}
 		require.NoError(t, s.Draw())
 		plan, err := s.draw()
 		require.NoError(t, err)

@@ -85,9 +85,7 @@ var failoverTuning = map[string][]int{
 func (s *Settings) explored() Settings {
 	d := *s
 	choose(s, "design", &d.Design, s.exploredDesigns()...)
-	if d.rejoins() {
-		choose(s, "variant", &d.Variant, AnyVariant)
-	} else {
+	if !d.rejoins() {
 		d.exploreResetRecord()
 	}
 	if !d.planned() {
@@ -149,9 +147,6 @@ func (s *Settings) exploreResetRecord() {
 	variants := []string{"", "", "", "tagged-bookmarks"}
 	if !s.volatile() {
 		variants = append(variants, "keep-floor")
-	}
-	if s.Variant == AnyVariant {
-		s.Variant = ""
 	}
 	choose(s, "variant", &s.Variant, variants...)
 }

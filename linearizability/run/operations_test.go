@@ -16,7 +16,7 @@ import (
 func TestRecordedOperationsAreThoseOfTheFile(t *testing.T) {
 	suite.Integration(t)
 	for seed := range seeds.OrFewer(uint64(100), 12) {
-		r, err := Run(t.Context(), Settings{Seed: seed + 1, Vary: true})
+		r, err := Run(t.Context(), Settings{Seed: seed + 1, Vary: true, Fixed: "variant"})
 		require.NoError(t, err)
 		recorded, err := r.operations()
 		require.NoError(t, err)

@@ -40,6 +40,9 @@ func (s *Settings) flags(explicit []string) []string {
 	word("messages", s.Messages, "persisted")
 	word("bookmarks", s.Bookmarks, "persisted")
 	word("variant", s.Variant, "")
+	if s.Vary && !s.Explore && s.Variant == "" && s.fixed("variant") {
+		out = append(out, "--variant=")
+	}
 	word("positions", s.Positions, "tagged")
 	if s.Script == nil && s.Workload == "" {
 		num("clients", s.Clients, 4)

@@ -58,7 +58,7 @@ type Settings struct {
 	// Faults is a fault class or the path of a plan. The default is none.
 	Faults string `json:"faults"`
 	Defect string `json:"defect,omitempty"`
-	// Variant is a comma-separated list of variants of the design; see replica.Variants and AnyVariant.
+	// Variant is a comma-separated list of variants of the design; see replica.Variants.
 	Variant string `json:"variant,omitempty"`
 
 	// Workload is the path of a fixed workload, which also determines Ops and Clients. If
@@ -155,9 +155,6 @@ func (s *Settings) Complete() error {
 	}
 	if s.Design == "advance" && s.PurgeAck != "applied" {
 		return fmt.Errorf("purge-ack %q: design advance has no purge intents and supports only applied", s.PurgeAck)
-	}
-	if s.Variant == AnyVariant {
-		return fmt.Errorf("variant %s: requires --vary, which lets each seed choose", AnyVariant)
 	}
 	variants, err := replica.ParseVariants(s.Variant)
 	if err != nil {

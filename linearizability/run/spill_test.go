@@ -23,7 +23,7 @@ func TestStreamEqualsRun(t *testing.T) {
 		{Seed: 3, Faults: "power", Design: "reset-record", Messages: "replicated"},
 	}
 	for seed := range seeds.OrFewer(seeds.Count(), 6) {
-		list = append(list, Settings{Seed: seed, Vary: true})
+		list = append(list, Settings{Seed: seed, Vary: true, Fixed: "variant"})
 	}
 	failed := 0
 	for _, s := range list {

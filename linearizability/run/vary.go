@@ -20,11 +20,6 @@ var variedFaults = []faults.Class{
 	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
 }
 
-// AnyVariant is the value of Settings.Variant with which Vary also chooses whether a run of the design
-// "ordered" purges in place. Vary alone never does, so that a seed keeps the settings that it had in
-// earlier releases.
-const AnyVariant = "any"
-
 // maxClientsWithIncarnations limits the clients of a run in which a partition may restart after
 // data loss. Such a restart leaves every client's request with an unknown outcome, and the
 // checkers' work grows exponentially with the number of those requests.
@@ -60,7 +55,7 @@ func (s *Settings) completeVaried() error {
 	if err := d.Complete(); err != nil {
 		return err
 	}
-	if s.Plan, s.Timeout = d.Plan, d.Timeout; s.Variant != AnyVariant && s.Variant != "" {
+	if s.Plan, s.Timeout = d.Plan, d.Timeout; s.Variant != "" {
 		s.Variant = d.Variant
 	}
 	return nil
@@ -98,10 +93,8 @@ func (s *Settings) drawn() Settings {
 	if d.Design = cmp.Or(d.Design, "ordered"); d.Design != "advance" {
 		choose(s, "purge-ack", &d.PurgeAck, "applied", "applied", "mixed", "mixed", "accepted")
 	}
-	if d.Variant == AnyVariant {
-		if d.Variant = ""; d.Design == "ordered" && d.tuning()["stores"] == 0 { // in-place has no stores
-			choose(s, "variant", &d.Variant, "", replica.VariantInPlace)
-		}
+	if d.Design == "ordered" && d.tuning()["stores"] == 0 { // in-place has no stores
+		choose(s, "variant", &d.Variant, "", replica.VariantInPlace)
 	}
 	planned := d.planned()
 	if !planned {

@@ -30,16 +30,17 @@ func requirePass(t *testing.T, s Settings) *Result {
 func TestVariedRunsPass(t *testing.T) {
 	suite.Integration(t)
 	for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 30); seed++ {
-		requirePass(t, Settings{Seed: seed, Vary: true, Variant: AnyVariant, NoTrace: true})
+		requirePass(t, Settings{Seed: seed, Vary: true, NoTrace: true})
 	}
 }
 
-// AnyVariant moves some seeds of the design "ordered" to the variant in-place, also among those of
-// TestVariedRunsPass, and changes no other seed. Without it, no seed purges in place.
-func TestAnyVariant(t *testing.T) {
+// Vary moves some seeds of the design "ordered" to the variant in-place, also among those of
+// TestVariedRunsPass. If the user fixes the empty variant, no seed purges in place, and the other seeds stay the same.
+func TestVaryChoosesTheVariant(t *testing.T) {
 	inPlace := 0
 	for seed := uint64(1); seed <= 30; seed++ {
-		plain, mixed := Settings{Seed: seed, Vary: true}, Settings{Seed: seed, Vary: true, Variant: AnyVariant}
+		plain, mixed := Settings{Seed: seed, Vary: true, Fixed: "variant"}, Settings{Seed: seed, Vary: true}
+		require.Equal(t, []string{"--vary", "--variant="}, plain.Flags())
 		require.NoError(t, plain.Draw())
 		require.NoError(t, mixed.Draw())
 		require.Empty(t, plain.Variant)
@@ -50,9 +51,9 @@ func TestAnyVariant(t *testing.T) {
 		}
 	}
 	require.GreaterOrEqual(t, inPlace, 5)
-	require.ErrorContains(t, (&Settings{Variant: AnyVariant}).Complete(), "requires --vary")
+	require.ErrorContains(t, (&Settings{Vary: true, Variant: "any"}).Complete(), `"any"`)
 	for seed := range uint64(30) {
-		require.NoError(t, (&Settings{Seed: seed, Vary: true, Variant: AnyVariant, Tune: "stores=1"}).Draw())
+		require.NoError(t, (&Settings{Seed: seed, Vary: true, Tune: "stores=1"}).Draw())
 	}
 }
 

@@ -60,7 +60,7 @@ func varied(design string, replicas, compactOps int) run.Settings {
 		}
 	}
 	return run.Settings{
-		Design: design, Replicas: replicas, CompactOps: compactOps, Faults: string(faults.All), Vary: true, Fixed: "compact-ops",
+		Design: design, Replicas: replicas, CompactOps: compactOps, Faults: string(faults.All), Vary: true, Fixed: "compact-ops,variant",
 		// Compare the designs under the policies and positions that give the strongest guarantees.
 		Messages: "persisted", Bookmarks: "persisted", Positions: "tagged",
 		Ops:  150, // TLC validates longer traces too slowly for the time budget
