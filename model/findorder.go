@@ -58,7 +58,8 @@ func (f *orderFinder) extend(left []int32, placed uint64) bool {
 		return false
 	}
 	for _, k := range f.candidates(left) {
-		if f.steps--; f.steps < 0 {
+		f.steps--
+		if f.steps < 0 {
 			return false
 		}
 		i := left[k]

@@ -189,7 +189,8 @@ func (t *toy) apply(p *toyReplica) {
 		t.crash(p)
 		return
 	}
-	if p.stage++; p.stage == 3 {
+	p.stage++
+	if p.stage == 3 {
 		p.stage, p.applied, p.gen, p.start, p.end = 0, e.Op, e.Generation, 0, 0
 	}
 	t.emit(p, did)

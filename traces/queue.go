@@ -150,7 +150,8 @@ func (q *queue) batch(k *batchKind) []*job {
 	n, size := 0, 0
 	for _, j := range k.jobs {
 		j.to = q.cut(j)
-		if size += j.to - j.from; n > 0 && size > q.limit {
+		size += j.to - j.from
+		if n > 0 && size > q.limit {
 			break
 		}
 		n++

@@ -188,7 +188,8 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 					errs[w] = v.batch(ctx, batch)
 				}
 				v.mu.Lock()
-				if done += q.finish(batch); v.o.Progress != nil {
+				done += q.finish(batch)
+				if v.o.Progress != nil {
 					v.o.Progress(done, all)
 				}
 				v.mu.Unlock()

@@ -64,7 +64,8 @@ func TestInterruptedValidation(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	left := 3 // pieces of a group come first
 	out, err := Validate(ctx, tool, Options{Spec: "../spec", Batch: 1, Progress: func(int, int) {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			stop()
 		}
 	}}, []*Trace{one, one})

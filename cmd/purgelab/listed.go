@@ -48,7 +48,8 @@ func byProperty(failures []run.Failure) *tabular.Table {
 	for _, r := range failures {
 		for _, p := range r.Violated {
 			x := row{p, listing(r.Causes[p])}
-			if count[x]++; count[x] == 1 {
+			count[x]++
+			if count[x] == 1 {
 				rows = append(rows, x)
 				first[x] = r.Seed
 			}

@@ -274,7 +274,8 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 		}
 		shown[o.Problem] = true
 		p.print(o)
-		if finished++; c.design.value != "" && finished == 1 && o.Verdict == tlc.Pass && len(plan.Models) > 1 {
+		finished++
+		if c.design.value != "" && finished == 1 && o.Verdict == tlc.Pass && len(plan.Models) > 1 {
 			fmt.Fprintln(c.cmd.ErrOrStderr(), describeFirstPass(o, len(plan.Models)-1, plan.Seconds(o.Model.Name)))
 		}
 	})

@@ -47,7 +47,8 @@ type stopSoon struct {
 }
 
 func (c *stopSoon) Err() error {
-	if c.n--; c.n < 0 {
+	c.n--
+	if c.n < 0 {
 		return context.Canceled
 	}
 	return nil

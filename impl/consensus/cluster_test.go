@@ -140,7 +140,8 @@ func (c *cluster) run(ticks int) error {
 		if c.violation != nil {
 			return c.violation
 		}
-		if c.tick(); c.atRest() {
+		c.tick()
+		if c.atRest() {
 			return c.violation
 		}
 	}

@@ -67,7 +67,8 @@ func (l *memLog) Entries(lo, hi op.Number, maxBytes int) ([]raftlog.Entry, error
 	}
 	es := l.entries[lo-l.base()-1 : hi-l.base()-1]
 	for i, size := 0, 0; i < len(es); i++ {
-		if size += len(es[i].Data); size > maxBytes && i > 0 {
+		size += len(es[i].Data)
+		if size > maxBytes && i > 0 {
 			return es[:i:i], nil
 		}
 	}

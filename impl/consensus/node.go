@@ -101,7 +101,8 @@ func (n *Node) Status() Status {
 // Tick advances the member's election and heartbeat timers by one tick.
 func (n *Node) Tick() {
 	if n.role == Leader {
-		if n.beat++; n.beat == n.heartbeat {
+		n.beat++
+		if n.beat == n.heartbeat {
 			n.beat = 0
 			transferring := n.Transferring()
 			n.raw.Tick()

@@ -99,7 +99,8 @@ func (n *Node) noteOffers(ms []*raftpb.Message) {
 // whose timeout expires without progress is marked as failed.
 func (n *Node) ageOffers() {
 	for i := 0; i < len(n.offers); {
-		if n.offers[i].left--; n.offers[i].left > 0 {
+		n.offers[i].left--
+		if n.offers[i].left > 0 {
 			i++
 			continue
 		}

@@ -150,7 +150,8 @@ func (s *script) group(t *testing.T, d *datadriven.TestData) {
 		s.voters = append(s.voters, uint64(i+1))
 		s.logs[i+1] = &memLog{}
 	}
-	if d.MaybeScanArgs(t, "ids", &ids); len(ids) == 0 && !d.HasArg("down") {
+	d.MaybeScanArgs(t, "ids", &ids)
+	if len(ids) == 0 && !d.HasArg("down") {
 		ids = s.voters
 	}
 	for _, id := range ids {

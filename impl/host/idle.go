@@ -79,7 +79,8 @@ func StoreAtRest(s *memstore.Store, p op.Partition, v *replica.View) string {
 		name, _ := store.ParseName(log)
 		switch batches := s.Batches(log); {
 		case name.Generation == f.Generation && state.Start == f.Start && state.End == f.End:
-			if current++; len(batches) > 0 && batches[0].End <= f.Start {
+			current++
+			if len(batches) > 0 && batches[0].End <= f.Start {
 				return fmt.Sprintf("log %s has a batch that ends at offset %d, below the start %d", log, batches[0].End, f.Start)
 			}
 		case len(batches) > 0: // a delayed request may create a dropped log again, but empty

@@ -133,7 +133,8 @@ func (t Trigger) Arm(d *crashfs.Disk) {
 		if !strings.HasPrefix(string(label), t.Label) {
 			return crashfs.Continue
 		}
-		if t.Nth--; t.Nth != 0 {
+		t.Nth--
+		if t.Nth != 0 {
 			return crashfs.Continue
 		}
 		if t.Fired != nil {

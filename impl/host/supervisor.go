@@ -78,7 +78,8 @@ func (l *Lineage) NewlyEnded(p *meta.Partition) iter.Seq[op.Incarnation] {
 	return func(yield func(op.Incarnation) bool) {
 		l.First, l.Ended = p.First, max(l.Ended, p.First-1)
 		for l.Ended < Ending(p) {
-			if l.Ended++; !yield(l.Ended) {
+			l.Ended++
+			if !yield(l.Ended) {
 				return
 			}
 		}

@@ -118,7 +118,8 @@ func TestLateJoin(t *testing.T) {
 	members := func() consensus.Membership { return p.members[lead-1].node.Members() }
 	first, second := again(), again()
 	for range 100 {
-		if p.rounds(1); slices.Contains(members().Learners, second) {
+		p.rounds(1)
+		if slices.Contains(members().Learners, second) {
 			break
 		}
 	}
@@ -233,7 +234,8 @@ func TestCrashesWhileJoining(t *testing.T) {
 			p.emptied(2)
 			left, hit := nth, false
 			p.disks[1].Arm(func(label vfs.Label, _ string) crashfs.Action {
-				if left--; left != 0 {
+				left--
+				if left != 0 {
 					return crashfs.Continue
 				}
 				hit = true

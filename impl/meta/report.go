@@ -54,7 +54,8 @@ func (m *Machine) tell() {
 	if len(m.local) == 0 {
 		return
 	}
-	if m.reportLater--; m.reportLater > 0 {
+	m.reportLater--
+	if m.reportLater > 0 {
 		return
 	}
 	m.reportLater = reportTicks

@@ -44,7 +44,8 @@ func (f *prefillFile) Truncate(label vfs.Label, size int64) error {
 }
 
 func (f *prefillFile) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
-	if f.small++; len(p) > smallWrite {
+	f.small++
+	if len(p) > smallWrite {
 		f.small = 0
 	}
 	end := off + int64(len(p))

@@ -70,7 +70,8 @@ func (c *Clients) deliverMetaReply(id int, g metaReply) {
 		}
 		pause := retryPause
 		if g.reply.Code == op.NotLeader {
-			if c.otherMeta(cl, g.leader); g.leader == 0 {
+			c.otherMeta(cl, g.leader)
+			if g.leader == 0 {
 				pause = electionPause
 			}
 		}

@@ -75,7 +75,8 @@ const noShard = -1
 // metadata. It removes and opens replicas, stops those whose incarnation has ended, and hands each
 // replica the committed purge requests for its partition.
 func (c *Cluster) followPlane(m *machine) {
-	if c.placeReplicas(m); !m.up || !m.meta.trusted() {
+	c.placeReplicas(m)
+	if !m.up || !m.meta.trusted() {
 		return
 	}
 	state := m.meta.plane.State()
@@ -130,7 +131,8 @@ func (c *Cluster) placeReplicas(m *machine) {
 			continue // like the server, the machine waits until its metadata has caught up
 		}
 		m.current[p.ID] = h
-		if c.openShard(m, h, p); !m.up {
+		c.openShard(m, h, p)
+		if !m.up {
 			return
 		}
 	}

@@ -85,7 +85,8 @@ func flipped(m *transfer.Manifest, r *rand.Rand) *transfer.Manifest {
 		at, bit := r.IntN(len(b)), byte(1)<<r.IntN(8)
 		b[at] ^= bit
 		x, err := transfer.DecodeManifest("message", b)
-		if b[at] ^= bit; err == nil && x.ID() != m.ID() {
+		b[at] ^= bit
+		if err == nil && x.ID() != m.ID() {
 			return x
 		}
 	}

@@ -131,7 +131,8 @@ func copyFiles(b *testing.B, fs vfs.FS, from, to string) {
 			n, err := src.ReadAt(buf, at)
 			_, werr := dst.WriteAt("bench", buf[:n], at)
 			require.NoError(b, werr)
-			if at += int64(n); err == io.EOF {
+			at += int64(n)
+			if err == io.EOF {
 				break
 			}
 			require.NoError(b, err)

@@ -198,7 +198,8 @@ func (x *machine) broken(t require.TestingT, p point, image crashfs.Image, r *ra
 			action = crashfs.CrashAfter
 		}
 		x.disk.Arm(func(vfs.Label, string) crashfs.Action {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return action
 			}
 			return crashfs.Continue
@@ -292,7 +293,8 @@ func (m *matrix) run(t *testing.T) {
 	n, pairs := 0, 0
 	seen := map[kind]int{}
 	for _, p := range points(calls) {
-		if seen[p.kind]++; m.stride > 0 && (seen[p.kind]-1)%m.stride != 0 {
+		seen[p.kind]++
+		if m.stride > 0 && (seen[p.kind]-1)%m.stride != 0 {
 			continue
 		}
 		images := []crashfs.Image{nil}
@@ -324,12 +326,16 @@ func (m *matrix) run(t *testing.T) {
 				if crashes := p.kind.crash() && q.kind.crash(); crashes && (p.repeats(calls) || q.repeats(again)) {
 					continue
 				} else if crashes {
-					if pairs++; pairs%m.crashes != 0 {
+					pairs++
+					if pairs%m.crashes != 0 {
 						continue
 					}
 					m.pairs++
-				} else if n++; n%m.every != 0 {
-					continue
+				} else {
+					n++
+					if n%m.every != 0 {
+						continue
+					}
 				}
 				m.second[q.kind]++
 				m.runCase(name+", then "+q.String(), func(t require.TestingT) {

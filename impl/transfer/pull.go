@@ -130,7 +130,10 @@ func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 	if err := refusedChunk(p.in.Take(c.Data)); err != nil {
 		if _, refused := Refused(err); !refused {
 			p.failed = err
-		} else if p.wrong++; p.wrong > 1 {
+			return false, err
+		}
+		p.wrong++
+		if p.wrong > 1 {
 			p.wrong = 0
 			p.in.Restart()
 		}

@@ -195,7 +195,8 @@ func TestChunks(t *testing.T) {
 				d, s, p, good := pulling(t, l, 3)
 				bad := *good
 				bad.Data = slices.Clone(good.Data)
-				if c.change(&bad); c.seal {
+				c.change(&bad)
+				if c.seal {
 					bad.Sum = bad.checksum()
 				}
 				left := p.Left()

@@ -169,7 +169,8 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 		c := &Chunk{Offer: x.id, Piece: x.piece, At: x.at, Data: data}
 		c.Seal()
 		x.chunks--
-		if x.at += int64(len(data)); x.at == x.m.Point.Pieces[x.piece].Size {
+		x.at += int64(len(data))
+		if x.at == x.m.Point.Pieces[x.piece].Size {
 			if x.piece, x.at = x.piece+1, segment.FirstByte; x.piece == len(x.m.Point.Pieces) {
 				x.chunks = 0
 			}
@@ -187,7 +188,8 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 func (s *Sender) Tick() (dropped []uint64) {
 	s.left = s.o.Budget
 	for _, x := range slices.Clone(s.offers) {
-		if x.idle++; s.o.IdleTicks > 0 && x.idle > s.o.IdleTicks {
+		x.idle++
+		if s.o.IdleTicks > 0 && x.idle > s.o.IdleTicks {
 			dropped = append(dropped, x.to)
 			s.Drop(x.to)
 		}

@@ -180,7 +180,8 @@ func move(s *Sender, p *Pull, limit int) (bool, error) {
 			return false, errDropped
 		}
 		for s.Work() {
-			if limit--; limit < 0 {
+			limit--
+			if limit < 0 {
 				return false, nil
 			}
 			_, m, err := s.Next()

@@ -46,7 +46,8 @@ type looked struct {
 var errLooked = errors.New("looked at too often")
 
 func (c *looked) Err() error {
-	if c.left--; c.left < 0 {
+	c.left--
+	if c.left < 0 {
 		return errLooked
 	}
 	return nil

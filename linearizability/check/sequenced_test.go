@@ -21,7 +21,8 @@ func TestUnknownBookmarkOfASessionIsReadMuchLater(t *testing.T) {
 			var reply op.Reply
 			state, reply = sem.Step(state, &r, model.Choice{})
 			rec.Invoke(process, now, &r)
-			if now += 2; answered {
+			now += 2
+			if answered {
 				rec.Answer(process, now-1, &reply)
 			} else {
 				rec.Unknown(process, now-1, 0, "no answer")

@@ -121,7 +121,8 @@ func (t *table) hasColumn(name string) bool { return slices.Contains(t.columns, 
 func (t *table) checkHeader() error {
 	t.absent = ^t.absent
 	for i, name := range t.columns {
-		if t.absent &^= fields.Named(name); fields.CanonicalName(t.written[i]) != name {
+		t.absent &^= fields.Named(name)
+		if fields.CanonicalName(t.written[i]) != name {
 			t.notes.rename(t.written[i], name)
 		}
 		if !slices.Contains(knownColumns, name) && fields.RoleOf(t.written[i]) != fields.Unrelated {

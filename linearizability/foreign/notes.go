@@ -49,7 +49,8 @@ func (n *notes) count(kind Note) {
 	if n.counts == nil {
 		n.counts = map[Note]int{}
 	}
-	if n.counts[kind]++; n.counts[kind] == 1 {
+	n.counts[kind]++
+	if n.counts[kind] == 1 {
 		n.order = append(n.order, kind)
 	}
 }

@@ -43,7 +43,8 @@ func fuzzer(seed int64) *fuzz.Fuzzer {
 				r.MayLose = 0
 			}
 			var o operation.Op
-			if o.SetRequest(r); o.Ask.At == nil {
+			o.SetRequest(r)
+			if o.Ask.At == nil {
 				r.At, r.Bare = op.Position{}, false
 			}
 			if r.Bare {

@@ -79,7 +79,8 @@ func TestBrokerThatStopsAppendingBeforeTheWorkloadFails(t *testing.T) {
 	appends := 0
 	r := probeChangedMock(t, func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error) {
 		if o.F == operation.Append {
-			if appends++; appends > 2 {
+			appends++
+			if appends > 2 {
 				return operation.Answer{}, adapter.Reply(errors.New("broken"))
 			}
 		}
@@ -143,7 +144,8 @@ func TestReplayRepeatsRequestWithErrorReply(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte("purgelab script 1\n"+steps+c.later), 0o644))
 			r := probeChangedMock(t, func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error) {
 				if o.F == c.f {
-					if sent++; sent > 1 && sent <= 1+c.errors {
+					sent++
+					if sent > 1 && sent <= 1+c.errors {
 						return operation.Answer{}, adapter.Reply(errors.New("broken"))
 					}
 				}
@@ -172,7 +174,8 @@ func TestIncompleteAttemptIsRepeated(t *testing.T) {
 			do := newMockState(mock{Profile: profile})
 			return &mockBroker{profile: profile, do: func(connection int, o *operation.Op) (operation.Answer, error) {
 				if slices.Contains(o.Ask.Payloads, "first") {
-					if sent++; sent <= c.lost {
+					sent++
+					if sent <= c.lost {
 						return operation.Answer{}, context.DeadlineExceeded
 					}
 				}

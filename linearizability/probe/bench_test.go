@@ -150,7 +150,8 @@ func BenchmarkKafkaSearch(b *testing.B) {
 		require.NoError(b, err)
 		rate = float64(r.Probes-before) / time.Since(began).Seconds()
 	}
-	if b.ReportMetric(rate, "scripts/s"); *kafkaPeer != "" {
+	b.ReportMetric(rate, "scripts/s")
+	if *kafkaPeer != "" {
 		b.ReportMetric(rate/rateOfKafkaPeer(b), "x-peer")
 	}
 }

@@ -40,7 +40,8 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 		profile, first, requests := logProfile("continue"), opened.Add(1) == 1, 0
 		do := newMockState(mock{Profile: profile})
 		return countingBroker{&mockBroker{profile: profile, do: func(connection int, o *operation.Op) (operation.Answer, error) {
-			if requests++; first && requests == 60 {
+			requests++
+			if first && requests == 60 {
 				panic("planted in a client")
 			}
 			return do(connection, o)

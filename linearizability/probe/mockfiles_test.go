@@ -142,7 +142,8 @@ func (s *fileServer) recover() {
 	if _, err := os.Stat(filepath.Join(s.dir, "log.tmp")); err == nil && s.quirk == refusesDamage {
 		panic("log.tmp is left over")
 	}
-	if s.read("log", &s.log); s.log.Purging {
+	s.read("log", &s.log)
+	if s.log.Purging {
 		if s.quirk == clearsMarkerAtBoot {
 			s.write("log", fileLog{})
 		}
@@ -152,7 +153,8 @@ func (s *fileServer) recover() {
 	_, _ = s.state.append(s.log.Messages) // cannot fail
 	for _, key := range adapter.Keys {
 		var offset *int64
-		if s.read("bookmarks/"+key, &offset); offset != nil {
+		s.read("bookmarks/"+key, &offset)
+		if offset != nil {
 			s.state.bookmarks[key] = *offset
 		}
 	}

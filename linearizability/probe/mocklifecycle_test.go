@@ -101,7 +101,8 @@ func (s *livingStream) enforceLimits() {
 func (s *livingStream) release(o *operation.Op) bool {
 	d := pendingAck{o.Ask.Key, o.Ask.Payloads[0]}
 	_, had := s.pending[d]
-	if delete(s.pending, d); o.F == operation.Settle && !s.is("acks-leave-redeliveries") {
+	delete(s.pending, d)
+	if o.F == operation.Settle && !s.is("acks-leave-redeliveries") {
 		s.returned[d.key] = slices.DeleteFunc(s.returned[d.key], func(e entry) bool { return e.payload == d.payload })
 	}
 	return had

@@ -139,7 +139,8 @@ func httpPoster(b *testing.B, addr string) func(operation, body string) error {
 				return err
 			}
 			text, err := io.ReadAll(r.Body)
-			if r.Body.Close(); err != nil || r.StatusCode == http.StatusOK {
+			r.Body.Close()
+			if err != nil || r.StatusCode == http.StatusOK {
 				return err
 			}
 			if r.StatusCode != http.StatusServiceUnavailable || time.Now().After(end) {

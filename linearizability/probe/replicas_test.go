@@ -42,7 +42,8 @@ func (f *followedTopic) ReadReplica(_ context.Context, node int) ([]operation.Re
 		if len(journal) != f.seen {
 			f.behind, f.seen = 0, len(journal)
 		}
-		if f.behind++; f.behind <= slowReads {
+		f.behind++
+		if f.behind <= slowReads {
 			journal = journal[:len(journal)/2]
 		}
 	case f.follower == "stops at a purge" && purge >= 0:

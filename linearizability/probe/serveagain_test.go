@@ -92,7 +92,8 @@ func TestTopicThatVanishesAtARestartFails(t *testing.T) {
 
 func TestInterruptedDeletionOfATopicIsRepeated(t *testing.T) {
 	suite.Integration(t)
-	if t.Parallel(); !powerfs.Available() {
+	t.Parallel()
+	if !powerfs.Available() {
 		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
 	o := withSteps(t, Defaults("nats"), "set topic=recreated\nappend m1\nkill-call all mkdir jetstream/$G/streams/*\nrecreate-topic\nappend m2\n")

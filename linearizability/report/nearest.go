@@ -53,7 +53,8 @@ func newNearest[T any](budget int) *nearest[T] {
 // time from the nearest point of interest, such as a violation. The build callback constructs the
 // item, and is called only if the item is near enough to be included.
 func (n *nearest[T]) offer(distance int64, build func() (item T, size int)) {
-	if n.offered++; distance >= n.radius {
+	n.offered++
+	if distance >= n.radius {
 		return
 	}
 	item, size := build()

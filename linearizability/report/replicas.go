@@ -163,7 +163,8 @@ func (t *tracker) apply(s *replicaState, e *observe.Event) {
 	}
 	b := bookmarks{offsets: map[string]op.Offset{}, partial: s.bookmarks.partial, since: e.Op}
 	maps.Copy(b.offsets, s.bookmarks.offsets)
-	switch delete(b.offsets, e.Key); {
+	delete(b.offsets, e.Key)
+	switch {
 	case e.Kind == "delete":
 	case len(b.offsets) < maxBookmarks:
 		b.offsets[e.Key] = e.Offset

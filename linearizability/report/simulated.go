@@ -68,9 +68,13 @@ func paired(next func() (clientEvent, error)) iter.Seq2[Operation, error] {
 				return
 			}
 			now = e.micros
-			if call, ok := inFlight[e.Process]; e.kind == history.Invoke {
+			if e.kind == history.Invoke {
 				inFlight[e.Process] = e
-			} else if delete(inFlight, e.Process); ok && !yield(simulated(&call, &e, e.kind.String()), nil) {
+				continue
+			}
+			call, ok := inFlight[e.Process]
+			delete(inFlight, e.Process)
+			if ok && !yield(simulated(&call, &e, e.kind.String()), nil) {
 				return
 			}
 		}

@@ -24,7 +24,8 @@ func longRun(n int, payload string, each func()) Run {
 			if i == n/4 {
 				o.Name = "purge"
 			}
-			if each(); !yield(o, nil) {
+			each()
+			if !yield(o, nil) {
 				return
 			}
 		}
@@ -121,7 +122,8 @@ func BenchmarkWrite(b *testing.B) {
 	var calls int
 	var peak uint64
 	r := longRun(1_000_000, "append "+strings.Repeat("m", 40), func() {
-		if calls++; calls%250_000 == 0 {
+		calls++
+		if calls%250_000 == 0 {
 			var m runtime.MemStats
 			runtime.GC()
 			runtime.ReadMemStats(&m)

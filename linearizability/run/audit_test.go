@@ -28,7 +28,8 @@ func TestProducersMeetEveryRule(t *testing.T) {
 	r, err := run(t.Context(), s, func(c replica.Config) (sim.Member, error) {
 		audit := c.Executed
 		c.Executed = func(n op.Number, req *op.Request, reply op.Reply) {
-			if audit(n, req, reply); req.Batch != nil && req.Batch.Producer >= 0 {
+			audit(n, req, reply)
+			if req.Batch != nil && req.Batch.Producer >= 0 {
 				seen[reply.Code.String()] = true
 				seen["retry"] = seen["retry"] || reply.Start == -1
 				seen["resumed"] = seen["resumed"] || req.Batch.Resume && reply.Code == op.OK
@@ -134,7 +135,8 @@ func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 		n := 0
 		return func(out *replica.Output) {
 			if i := slices.IndexFunc(out.Answers, func(a replica.Answer) bool { return a.Op != 0 }); i >= 0 {
-				if n++; n%10 == 0 {
+				n++
+				if n%10 == 0 {
 					change(out, i)
 				}
 			}
@@ -192,7 +194,8 @@ func TestAuditorFindsDataLostOnAnUndamagedDisk(t *testing.T) {
 		boots := 0
 		r, err := run(t.Context(), Settings{Seed: 1, Ops: 300, Messages: "replicated", Plan: plan, Tune: tune}, func(c replica.Config) (sim.Member, error) {
 			if c.ID == 2 {
-				if boots++; boots == 2 {
+				boots++
+				if boots == 2 {
 					c.Damaged = corrupt.ErrCorrupt
 				}
 			}

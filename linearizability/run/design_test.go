@@ -44,7 +44,8 @@ func TestAdvanceReachesItsCases(t *testing.T) {
 			switch {
 			case q.Kind == op.Purge && a.Code == op.OK:
 				require.NotZero(t, q.Session, "a purge is numbered")
-				if seen["purge"]++; a.Position.Offset > 0 {
+				seen["purge"]++
+				if a.Position.Offset > 0 {
 					seen["numbering goes on"]++
 				}
 			case q.Kind == op.Purge && a.Code == op.Mismatch:

@@ -48,7 +48,8 @@ type stale struct {
 
 func (m *stale) Step(in replica.Input) (replica.Output, error) {
 	if in.Request != nil && in.Request.Op.Kind == m.refuses || in.Intents != nil && m.refuses == op.Purge {
-		if *m.given++; *m.given > m.after {
+		*m.given++
+		if *m.given > m.after {
 			in = replica.Input{Tick: true, Now: in.Now}
 		}
 	}

@@ -144,7 +144,8 @@ func overstateFloors() opener {
 // claimFailedSyncs makes replicas report a failed fsync in each purge, although no fault was injected.
 func claimFailedSyncs() opener {
 	return changeEvents(func(sink observe.Sink, e observe.Event) {
-		if sink.Observe(e); e.Action == observe.UnlinkBookmarks {
+		sink.Observe(e)
+		if e.Action == observe.UnlinkBookmarks {
 			e.Action = observe.SyncFails
 			sink.Observe(e)
 		}

@@ -162,7 +162,8 @@ func TestBrokenReplicasAreCaught(t *testing.T) {
 			return false
 		})},
 		{"falls silent", []string{"NoStuckReplica"}, func(n *int, in replica.Input, out *replica.Output) {
-			if *n++; *n > 3000 {
+			*n++
+			if *n > 3000 {
 				*out = replica.Output{}
 			}
 		}},

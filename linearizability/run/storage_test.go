@@ -148,7 +148,8 @@ type idler struct {
 }
 
 func (m *idler) Step(in replica.Input) (replica.Output, error) {
-	if m.steps++; m.steps > 200 && in.Work {
+	m.steps++
+	if m.steps > 200 && in.Work {
 		return replica.Output{}, nil
 	}
 	return m.Replica.Step(in)

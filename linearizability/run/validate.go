@@ -69,7 +69,8 @@ func (w *traceBatch) put(r *Result, now time.Time) []*Result {
 		w.since, w.limit = now, max(w.limit, firstBatchEvents)
 	}
 	w.runs = append(w.runs, r)
-	if w.events += len(r.Trace); w.events < w.limit && now.Sub(w.since) < maxBatchDelay {
+	w.events += len(r.Trace)
+	if w.events < w.limit && now.Sub(w.since) < maxBatchDelay {
 		return nil
 	}
 	w.limit = min(2*w.limit, maxBatchEvents)

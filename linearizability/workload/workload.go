@@ -264,7 +264,8 @@ func (w *Workload) pick(p *partition, total int, weight func(*family) int) *op.R
 	n := w.rand.IntN(total)
 	for i := range w.mix {
 		f := &w.mix[i]
-		if n -= weight(f); n < 0 {
+		n -= weight(f)
+		if n < 0 {
 			return f.sample(w, p)
 		}
 	}

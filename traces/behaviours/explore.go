@@ -147,7 +147,8 @@ func printed(s string) (mark, last, shown string, ok bool) {
 		case '[':
 			depth++
 		case ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return mark, rest[:i+1], strings.TrimPrefix(rest[i+1:], ", "), true
 			}
 		}

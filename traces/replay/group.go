@@ -220,7 +220,8 @@ func (g *group) step(m *member, in replica.Input) error {
 			if c := x.Transfer.Chunk; c != nil && g.watch != nil {
 				g.watch.Served(m.ID, c.Data)
 			}
-			if g.transfers.sent(m, x); g.transfers.freely {
+			g.transfers.sent(m, x)
+			if g.transfers.freely {
 				g.Queue = append(g.Queue, x)
 			}
 		case g.draining:

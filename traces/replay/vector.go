@@ -169,7 +169,8 @@ func (r vectorRun) download() error {
 func (r vectorRun) crashDuring(step func() error) error {
 	calls := 0
 	r.Disk.Arm(func(vfs.Label, string) crashfs.Action {
-		if calls++; r.random.IntN(calls) == 0 {
+		calls++
+		if r.random.IntN(calls) == 0 {
 			r.image = r.Disk.Clone()
 		}
 		return crashfs.Continue

@@ -95,7 +95,8 @@ func ParseValue(s string) (Value, error) {
 	p := &valueParser{text: s}
 	v, err := p.value()
 	if err == nil {
-		if p.blanks(); p.at < len(p.text) {
+		p.blanks()
+		if p.at < len(p.text) {
 			err = p.fail("the end")
 		}
 	}

@@ -56,7 +56,8 @@ func after(n op.Number) string {
 	m := map[op.Key]string{}
 	for i := range n - 1 {
 		x := script[i]
-		if delete(m, key(x.key)); x.to >= 0 {
+		delete(m, key(x.key))
+		if x.to >= 0 {
 			m[key(x.key)] = fmt.Sprintf("%v=%v by op %d", key(x.key), at(x.to), i+2)
 		}
 	}
@@ -309,7 +310,8 @@ func TestEveryCrashPoint(t *testing.T) {
 			d, o := newDisk(t)
 			n := 0
 			d.Arm(func(vfs.Label, string) crashfs.Action {
-				if n++; n == (point+1)/2 {
+				n++
+				if n == (point+1)/2 {
 					return crashfs.CrashBefore + crashfs.Action(point%2)
 				}
 				return crashfs.Continue

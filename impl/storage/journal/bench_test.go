@@ -67,7 +67,8 @@ func BenchmarkOpen(b *testing.B) {
 	b.ReportAllocs()
 	rounds := 0
 	for b.Loop() {
-		if rounds++; rounds%n == 1 {
+		rounds++
+		if rounds%n == 1 {
 			if _, _, err := Open(Options{FS: d.FS(), Dir: "j", Identity: me}); err != nil {
 				b.Fatal(err)
 			}

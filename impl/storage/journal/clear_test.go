@@ -23,7 +23,8 @@ func TestClear(t *testing.T) {
 			require.NoError(t, j.Sync())
 			calls := 0
 			d.Arm(func(vfs.Label, string) crashfs.Action {
-				if calls++; calls == point {
+				calls++
+				if calls == point {
 					return crashfs.CrashBefore
 				}
 				return crashfs.Continue

@@ -303,7 +303,8 @@ func TestBegin(t *testing.T) {
 		d := crashfs.New()
 		calls := 0
 		d.Arm(func(vfs.Label, string) crashfs.Action {
-			if calls++; calls == point {
+			calls++
+			if calls == point {
 				return crashfs.CrashBefore
 			}
 			return crashfs.Continue
@@ -346,7 +347,8 @@ func TestOpenSyncsTheStartRecord(t *testing.T) {
 		d := crashfs.New()
 		calls := 0
 		d.Arm(func(vfs.Label, string) crashfs.Action {
-			if calls++; calls == point {
+			calls++
+			if calls == point {
 				return crashfs.CrashAfter
 			}
 			return crashfs.Continue
@@ -391,7 +393,8 @@ func TestManyCompactedLives(t *testing.T) {
 		for life := range 12 {
 			calls, at := 0, 1+r.IntN(50)
 			d.Arm(func(vfs.Label, string) crashfs.Action {
-				if calls++; calls == at {
+				calls++
+				if calls == at {
 					return crashfs.CrashBefore + crashfs.Action(r.IntN(2))
 				}
 				return crashfs.Continue

@@ -127,7 +127,8 @@ func TestCrashDuringOpen(t *testing.T) {
 			d.ProcessCrash()
 			calls := 0
 			d.Arm(func(vfs.Label, string) crashfs.Action {
-				if calls++; calls == point/2+1 {
+				calls++
+				if calls == point/2+1 {
 					return crashfs.CrashBefore + crashfs.Action(point%2)
 				}
 				return crashfs.Continue
@@ -165,7 +166,8 @@ func TestManyLives(t *testing.T) {
 		for life := range 12 {
 			calls, at := 0, 1+r.IntN(30)
 			d.Arm(func(vfs.Label, string) crashfs.Action {
-				if calls++; calls == at {
+				calls++
+				if calls == at {
 					return crashfs.CrashBefore + crashfs.Action(r.IntN(2))
 				}
 				return crashfs.Continue

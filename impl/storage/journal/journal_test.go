@@ -368,7 +368,8 @@ func TestRandomAgainstSlice(t *testing.T) {
 		var es []raftlog.Entry
 		for k := range 1 + r.IntN(4) {
 			e := raftlog.Entry{Op: next + op.Number(k), Term: uint64(step + 1), Type: raftlog.EntryType(r.IntN(2))}
-			if f.Fuzz(&e.Data); r.IntN(40) == 0 {
+			f.Fuzz(&e.Data)
+			if r.IntN(40) == 0 {
 				e.Data = make([]byte, r.IntN(3*chunkBytes))
 			}
 			es = append(es, e)

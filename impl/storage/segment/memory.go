@@ -28,7 +28,8 @@ func (l *Log) closeSurplus(inUse *file) {
 	open := 0
 	for i := len(l.files) - 2; i >= 0; i-- {
 		if f := l.files[i]; f.h != nil && !f.dirty && f != inUse {
-			if open++; open >= openFiles {
+			open++
+			if open >= openFiles {
 				f.close()
 			}
 		}

@@ -90,7 +90,8 @@ func TestMemory(t *testing.T) {
 			}
 			for off := int64(0); off < 1<<20; off += int64(len(p)) {
 				f.WriteAt("t", p, off)
-				if total += len(p); sync && off%5 == 0 {
+				total += len(p)
+				if sync && off%5 == 0 {
 					f.Sync("t")
 				}
 			}

@@ -306,7 +306,8 @@ func (d *Disk) suspendCall(w *Watch, c Call) {
 func (d *Disk) endCall() {
 	suspend := d.suspend
 	d.suspend = nil
-	if d.mu.Unlock(); suspend != nil {
+	d.mu.Unlock()
+	if suspend != nil {
 		suspend()
 	}
 }

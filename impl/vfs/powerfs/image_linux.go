@@ -115,7 +115,8 @@ func attach(file *os.File) (*os.File, error) {
 		if err = unix.IoctlLoopConfigure(int(device.Fd()), &config); err == nil {
 			return device, nil
 		}
-		if device.Close(); !errors.Is(err, unix.EBUSY) || attempt == attempts {
+		device.Close()
+		if !errors.Is(err, unix.EBUSY) || attempt == attempts {
 			return nil, fmt.Errorf("attach %s: %w", device.Name(), err)
 		}
 	}

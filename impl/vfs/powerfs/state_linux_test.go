@@ -87,7 +87,8 @@ func TestNamedStates(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.files, contentsOf(t, d.dir))
 			require.Equal(t, []bool{c.torn, c.onlyPOSIX}, []bool{loss.Torn, loss.OnlyPOSIX})
-			if require.Equal(t, loss, derived); c.fsync != "" {
+			require.Equal(t, loss, derived)
+			if c.fsync != "" {
 				require.Contains(t, loss.Fsyncs, c.fsync)
 			}
 			for _, simulated := range []bool{false, true} {

@@ -155,7 +155,8 @@ func TestUndonePurgeOfALongStreamHasAClass(t *testing.T) {
 	suite.Integration(t)
 	var appends, reads strings.Builder
 	for n := 1; n <= 1027; n++ {
-		if fmt.Fprintf(&appends, "append payloads=m%d position=%[1]d\n", n); n > 3 {
+		fmt.Fprintf(&appends, "append payloads=m%d position=%[1]d\n", n)
+		if n > 3 {
 			fmt.Fprintf(&reads, "poll strategy=offset at=%d max=1 records=%[1]d=m%[1]d\n", n)
 		}
 	}

@@ -214,7 +214,8 @@ func TestLookUpByTimeInAStream(t *testing.T) {
 		"append payloads=d position=4 timestamp=50\nlist-offsets which=timestamp at_time=100 position=2": false,
 	} {
 		all := violationsOf(reportOf(t, find(t, "nats"), loadScript(t, stored+lookUp)))
-		if require.Equal(t, wrong, len(all) > 0, lookUp); wrong {
+		require.Equal(t, wrong, len(all) > 0, lookUp)
+		if wrong {
 			require.Equal(t, "wrong look-up by time", string(all[0].Class), lookUp)
 		}
 	}

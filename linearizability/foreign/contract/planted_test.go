@@ -158,7 +158,8 @@ func TestPlantedViolationsAreExplained(t *testing.T) {
 					all := violationsOf(reportOf(t, c, &History{Foreign: p.ops}))
 					where := fmt.Sprintf("%s under %s, seed %d: %v\n%v%s", name, kept.name, seed, all[0].Reason, citedLines(all[0]), listing(p.ops))
 					require.Len(t, all, 1, where)
-					if tried++; !p.requireExplains(t, all[0], where) {
+					tried++
+					if !p.requireExplains(t, all[0], where) {
 						unexplained++
 					}
 				}

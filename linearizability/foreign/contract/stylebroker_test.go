@@ -78,7 +78,8 @@ func (b *mockBroker) is(f grossFault) bool { return b.active && b.fault == f }
 // grossHistory returns what the clients of a broker with a fault saw.
 func grossHistory(c Contract, fault grossFault, r, extras *rand.Rand) []exchange {
 	b := &mockBroker{Contract: c, r: r, extras: extras, fault: fault, strategy: []string{"first", "offset"}[r.IntN(2)]}
-	if b.reset(); r.IntN(3) == 0 && c.base.Kind != broker.Queue && !c.base.Restarts {
+	b.reset()
+	if r.IntN(3) == 0 && c.base.Kind != broker.Queue && !c.base.Restarts {
 		b.start += 100 // the log has been used before
 		b.end, b.acked = b.start, b.start
 	}

@@ -168,7 +168,8 @@ func (s style) useKafkaNames(x *exchange) {
 	case "purge":
 		x.f, x.ask["at"] = "delete-records", -1
 	case "poll":
-		if delete(x.ask, "reset"); x.ask["strategy"] != "first" {
+		delete(x.ask, "reset")
+		if x.ask["strategy"] != "first" {
 			delete(x.ask, "strategy")
 		}
 	case "store-bookmark":
@@ -234,7 +235,8 @@ func (s style) asLines(rows []row) string {
 			write(r, "info", r.call, nil)
 			continue
 		}
-		if write(r, "invoke", r.call, r.ask); r.end != 0 {
+		write(r, "invoke", r.call, r.ask)
+		if r.end != 0 {
 			write(r, r.outcome, r.end, r.reply)
 		}
 	}

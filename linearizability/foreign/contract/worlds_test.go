@@ -44,7 +44,8 @@ func live(w world, r *rand.Rand, clients, count int, unknown float64) []operatio
 			continue
 		}
 		o := &ops[at[c]]
-		switch stage[c]++; {
+		stage[c]++
+		switch {
 		case stage[c] == 2:
 			w.sees(o)
 		case stage[c] == 3:
@@ -131,7 +132,8 @@ func (w *streamWorld) sees(o *operation.Op) { w.ends[o.Line] = w.last }
 func (w *streamWorld) does(o *operation.Op, r *rand.Rand) {
 	switch o.F {
 	case operation.Append:
-		if w.last.Offset++; w.full {
+		w.last.Offset++
+		if w.full {
 			w.last = operation.Position{Ledger: w.last.Ledger + 1}
 		}
 		w.full = w.ledgers && r.IntN(5) == 0

@@ -102,7 +102,8 @@ func uses(o *operation.Op) (all, essential operation.Fields) {
 	case operation.Append, operation.GetBookmark, operation.ListOffsets:
 		essential |= operation.FieldPosition
 	case operation.Poll:
-		if essential |= operation.FieldRecords; len(o.Answer.Records) == 0 || o.Answer.Records[0].At == nil {
+		essential |= operation.FieldRecords
+		if len(o.Answer.Records) == 0 || o.Answer.Records[0].At == nil {
 			all |= operation.FieldPosition
 		}
 		if o.Ask.AutoCommit {

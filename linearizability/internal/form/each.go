@@ -42,7 +42,8 @@ func (r *Reader) eachReadingAhead(visit func(*Value) error) error {
 		defer close(full)
 		for b := range free {
 			r.fillBatch(b)
-			if full <- b; b.err != nil {
+			full <- b
+			if b.err != nil {
 				return
 			}
 		}

@@ -166,7 +166,8 @@ func (r *Reader) skip() (byte, error) {
 
 // leaveOut discards the value that follows #_, EDN's discard marker.
 func (r *Reader) leaveOut() error {
-	if r.depth++; r.depth > maxDepth {
+	r.depth++
+	if r.depth > maxDepth {
 		return r.errorf("values are nested deeper than the limit of %d", maxDepth)
 	}
 	defer func() { r.depth-- }()
@@ -189,10 +190,12 @@ func (r *Reader) read(v *Value) error {
 	if err != nil {
 		return r.torn(err)
 	}
-	if r.depth++; r.depth > maxDepth {
+	r.depth++
+	if r.depth > maxDepth {
 		return r.errorf("values are nested deeper than the limit of %d", maxDepth)
 	}
-	if r.values++; r.values > MaxValues {
+	r.values++
+	if r.values > MaxValues {
 		return r.errorf("one event has more than the limit of %d values", MaxValues)
 	}
 	v.Line, v.Column = r.line, r.column()

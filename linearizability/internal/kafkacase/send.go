@@ -137,7 +137,8 @@ func only[T any](items []T) T {
 // eventually calls done until it returns true, and reports whether that happened in time.
 func (c *command) eventually(done func() bool) bool {
 	for begin, attempts := time.Now(), 0; !done(); time.Sleep(pause) {
-		if attempts++; attempts >= promptReplies && time.Since(begin) > c.requestTimeout() {
+		attempts++
+		if attempts >= promptReplies && time.Since(begin) > c.requestTimeout() {
 			return false
 		}
 	}

@@ -217,7 +217,8 @@ func shortestFailingPrefix(ctx context.Context, p *problem.Partition, from int32
 		n := min(passing+stride, (passing+failing)/2)
 		q := problem.New(p.Rules, until(p.Ops, p.Ops[replies[n]].Return))
 		found := solve(ctx, q, Options{Checker: Fast, Limits: budget})
-		if budget.Steps -= found.Steps; found.Verdict == verdict.Undecided || budget.Steps <= 0 {
+		budget.Steps -= found.Steps
+		if found.Verdict == verdict.Undecided || budget.Steps <= 0 {
 			return p, replies[passing], false
 		} else if found.Verdict == verdict.Fail {
 			failing, prefix, last, certain = n, q, replies[n], true

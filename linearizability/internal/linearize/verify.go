@@ -186,7 +186,8 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 			return verdict.Undecided, nil
 		}
 		r := search.Fast(context.Background(), &p.Problem, limits, nil)
-		if v.steps += r.Steps; r.Err != nil {
+		v.steps += r.Steps
+		if r.Err != nil {
 			return verdict.Undecided, nil
 		} else if r.Linearizable {
 			return verdict.Pass, nil

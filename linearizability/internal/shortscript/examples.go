@@ -170,7 +170,8 @@ func (s *Script) merit() (merit int) {
 		slices.ContainsFunc(before.prefixes(), movesConsumer),
 		s.stored != 0,
 	} {
-		if merit *= 2; holds {
+		merit *= 2
+		if holds {
 			merit++
 		}
 	}

@@ -40,7 +40,8 @@ func (s *Space) Filterings(subjects, filters []string, count int, seed uint64) (
 		if limit := []uint32{0, 1, wholePull}[random.IntN(3)]; limit > 0 && s.theme == Consumers {
 			steps = append(steps, Step{F: operation.Poll, Ask: operation.Ask{Strategy: op.Next, Key: Consumer, Max: &limit}})
 		}
-		if purge(i); random.IntN(3) == 0 {
+		purge(i)
+		if random.IntN(3) == 0 {
 			appendOne()
 		}
 		if random.IntN(4) == 0 {

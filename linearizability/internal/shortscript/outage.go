@@ -98,7 +98,8 @@ func (s *Space) describe(d Divided) division {
 		phase, step := d.phase(i), prefix.step
 		removed[phase] |= prefix.previous.stored &^ prefix.stored
 		if step.F == operation.Append {
-			if appended[phase] |= setOf(step.Ask.Payloads...); !isPurge(step) {
+			appended[phase] |= setOf(step.Ask.Payloads...)
+			if !isPurge(step) {
 				continue
 			}
 		}

@@ -54,7 +54,8 @@ func (s *Space) stateAfter(script *Script) *state {
 // remember updates the client's knowledge with the last step of a script.
 func (at *state) remember(script *Script) {
 	step := script.step
-	switch at.steps++; {
+	at.steps++
+	switch {
 	case isPurge(step):
 		at.purges, at.purgedNothing = at.purges+1, script.idle
 	case isLifecycle(step):
@@ -85,7 +86,8 @@ func (at *state) remember(script *Script) {
 	case operation.Settle, operation.Return:
 		m := setOf(step.Ask.Payloads[0])
 		at.held = slices.DeleteFunc(at.held, func(held op.Payload) bool { return held == step.Ask.Payloads[0] })
-		if at.redelivered &^= m; step.F == operation.Settle {
+		at.redelivered &^= m
+		if step.F == operation.Settle {
 			at.passed = m
 		} else {
 			at.returned |= m

@@ -100,7 +100,8 @@ func (c Config) serve(t *testing.T, call int, open func(*testing.T, string) Log)
 				}
 				turn.Lock()
 				r := answer(addressed, q)
-				if turn.Unlock(); json.NewEncoder(conn).Encode(r) != nil {
+				turn.Unlock()
+				if json.NewEncoder(conn).Encode(r) != nil {
 					return
 				}
 			}

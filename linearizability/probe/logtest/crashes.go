@@ -60,7 +60,8 @@ func (c Config) testCrashes(t *testing.T, open func(t *testing.T, dir string) Lo
 	if err != nil {
 		t.Fatal("logtest: ", err)
 	}
-	if t.Log(log.summary(r)); r.Verdict == verdict.Undecided {
+	t.Log(log.summary(r))
+	if r.Verdict == verdict.Undecided {
 		t.Error("logtest: the test has shown nothing: ", cmp.Or(r.Reason, "a script was undecided, or the test was interrupted"))
 	}
 	const untested = "logtest: TestCrashes only killed the log after each request. It tested no power loss, no I/O error and no crash " +

@@ -230,7 +230,8 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 		return nil, nil
 	}
 	var text strings.Builder
-	if describeVerdict(&text, o, broker.first); len(o.Violations) > 0 {
+	describeVerdict(&text, o, broker.first)
+	if len(o.Violations) > 0 {
 		s = s.Until(r.Played, triage.Harms(o.Violations)[0])
 	}
 	text.WriteString("script, after which the test reads everything back:")

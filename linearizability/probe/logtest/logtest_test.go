@@ -93,7 +93,8 @@ func (l *memoryLog) Bookmark(consumer string) (int64, bool, error) {
 
 func (l *memoryLog) Reopen() error {
 	l.state = state{l.stored.start, slices.Clone(l.stored.messages), maps.Clone(l.stored.bookmarks)}
-	if l.reopens++; l.reopens == 2 && l.bug == "forgets-at-the-second-reopen" {
+	l.reopens++
+	if l.reopens == 2 && l.bug == "forgets-at-the-second-reopen" {
 		l.start = 0
 	}
 	if l.bug == "cannot-reopen-when-empty" && l.start > 0 && l.start == l.end() {

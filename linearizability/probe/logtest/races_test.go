@@ -74,7 +74,8 @@ func TestCrashesFindsARace(t *testing.T) {
 	if isChild() {
 		c.serve(t, call, openLocked(true))
 	}
-	if suite.Integration(t); !powerfs.Available() {
+	suite.Integration(t)
+	if !powerfs.Available() {
 		suite.Unsupported(t, "needs FUSE")
 	}
 	ctx, stop := context.WithCancel(t.Context())

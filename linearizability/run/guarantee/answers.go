@@ -90,7 +90,8 @@ func (m *Matrix) check(r Ref) error {
 				return fmt.Errorf("%s, %s, %s: the cell says %s, but the answer claims %s", b.Name(), b.Class, property, word, r.Outcome)
 			}
 		}
-		if all += met; r.Properties == nil && asked == 0 {
+		all += met
+		if r.Properties == nil && asked == 0 {
 			continue // no method checked this property
 		}
 		if met == 0 {

@@ -222,8 +222,11 @@ func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents [
 	}
 	if x, ok := m.(interface{ TransfersLeadership() bool }); pending == 0 || ok && x.TransfersLeadership() {
 		o.idleTicks = 0
-	} else if o.idleTicks++; o.idleTicks == maxIdleTicks {
-		c.report(p, id, "PurgeEventuallyApplied", "intent-not-proposed", "leads and is idle, but does not propose the purge of intent %d", pending)
+	} else {
+		o.idleTicks++
+		if o.idleTicks == maxIdleTicks {
+			c.report(p, id, "PurgeEventuallyApplied", "intent-not-proposed", "leads and is idle, but does not propose the purge of intent %d", pending)
+		}
 	}
 	for _, d := range o.unanswered {
 		if r := d.req; r.Mutates() && r.Intent <= v.Facts.Settled && (r.Incarnation == 0 || r.Incarnation == v.Incarnation) && r.Partition == part {
@@ -299,7 +302,8 @@ func (a *Audit) LostData(at int64, id int, part op.Partition, reason error) {
 // is not a violation. If no replica has started the current incarnation yet, the data at risk
 // belongs to the previous one, so loss is permitted for both. It implements sim.Auditor.
 func (a *Audit) Forced(part op.Partition) {
-	if a.c.Forced(part); a.c.parts[part].before != nil {
+	a.c.Forced(part)
+	if a.c.parts[part].before != nil {
 		a.c.parts[part].before.forced = true
 	}
 }

@@ -155,7 +155,8 @@ func (w *partition) attempt(k *call) {
 		return
 	}
 	k.at, k.sent = to, w.now+1
-	if k.copies++; k.copies > 1 && w.Plane != nil {
+	k.copies++
+	if k.copies > 1 && w.Plane != nil {
 		w.rec.Again(k.client.process)
 	}
 	w.step(w.nodes[to], replica.Input{Request: &replica.Request{Token: k.token, Incarnation: k.incarnation, Op: k.req}})

@@ -181,7 +181,8 @@ func (w *partition) boot(n *node) {
 		return
 	}
 	n.ended = nil
-	if w.started(n); len(w.intents) > 0 && !n.uninformed {
+	w.started(n)
+	if len(w.intents) > 0 && !n.uninformed {
 		w.step(n, replica.Input{Intents: w.intents})
 	}
 }

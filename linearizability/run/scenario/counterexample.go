@@ -161,7 +161,8 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 		return nil, err
 	}
 	c.Calm = Play(ctx, s, s.Ways()[0], false)
-	if c.list(s, property); len(s.Listed) > 0 {
+	c.list(s, property)
+	if len(s.Listed) > 0 {
 		head = strings.Replace(head, nothing, nothing+" but what the design cannot give", 1)
 		head += fmt.Sprintf("listed: %s\n", strings.Join(s.Listed, " "))
 	}

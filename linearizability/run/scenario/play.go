@@ -181,7 +181,8 @@ func (w *partition) finishPartition() (stuck string) {
 	if w.deleted {
 		return ""
 	}
-	if w.until(patienceTicks, func() bool { stuck = w.atRest(); return stuck == "" }); stuck != "" || w.lost() {
+	w.until(patienceTicks, func() bool { stuck = w.atRest(); return stuck == "" })
+	if stuck != "" || w.lost() {
 		return stuck
 	}
 	reader := w.clients[len(w.clients)-1]

@@ -35,7 +35,8 @@ func (c *cluster) until(ticks int, done func() bool) bool {
 			w.resend()
 		}
 		if c.Plane != nil {
-			if c.tickPlane(); c.drain(done) {
+			c.tickPlane()
+			if c.drain(done) {
 				return true
 			}
 		}

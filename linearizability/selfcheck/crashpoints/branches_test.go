@@ -41,7 +41,8 @@ func reportErrorBranches(b *testing.B) {
 		source, err := os.ReadFile(path.Join("../../..", name))
 		require.NoError(b, err)
 		for _, at := range errorBranches(b, source) {
-			switch total++; {
+			total++
+			switch {
 			case reached(simulated[name], at):
 			case reached(tested[name], at):
 				missed++

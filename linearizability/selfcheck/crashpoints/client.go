@@ -106,7 +106,8 @@ func (cl *client) exchange(req *op.Request, partition op.Partition) {
 			if req.Kind == op.Register && cl.unanswered > 0 {
 				return ""
 			}
-			if attempts++; attempts > 1 {
+			attempts++
+			if attempts > 1 {
 				c.history.Again(cl.process)
 			}
 			cl.unanswered, cl.refused, resendAt = cl.unanswered+1, false, c.ticks+resendTicks+2*c.profile.storeTicks

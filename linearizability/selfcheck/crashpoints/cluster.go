@@ -152,7 +152,8 @@ func (c *cluster) stepOnce() bool {
 		case len(m.calls) > 0 && m.calls[0].due <= c.ticks:
 			call := m.calls[0].Call
 			m.calls, worked = m.calls[1:], true
-			if call.Run(context.Background()); m.keepsRunning(nil) {
+			call.Run(context.Background())
+			if m.keepsRunning(nil) {
 				m.step(replica.Input{Call: call})
 			}
 		case m.sync != nil:

@@ -149,7 +149,8 @@ func (n *featureSet) guided(g *pass) strategy {
 				if !n.add(features, first) {
 					continue
 				}
-				if n.count++; n.count%n.every == 0 {
+				n.count++
+				if n.count%n.every == 0 {
 					faults = append(faults, p.fault(k))
 				}
 			}

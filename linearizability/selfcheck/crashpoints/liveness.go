@@ -44,7 +44,8 @@ func (c *cluster) await(pending func() string) {
 			}
 			c.failf("stuck: %s", why)
 		}
-		if c.tick(); c.faulty() && !c.hasQuorum() {
+		c.tick()
+		if c.faulty() && !c.hasQuorum() {
 			c.noQuorumTicks++
 		} else {
 			c.noQuorumTicks = 0

@@ -306,7 +306,8 @@ func (m *machine) tick() {
 		return
 	}
 	m.Report(m.plane)
-	if m.stepPlane(meta.Input{Tick: true}); m.Up() {
+	m.stepPlane(meta.Input{Tick: true})
+	if m.Up() {
 		m.step(replica.Input{Tick: true})
 	}
 	m.sweepDuringTransfer()

@@ -197,7 +197,8 @@ func (c *cluster) sealRejoining() {
 	c.client.readAll()
 	m.flipNextRead = false
 	c.await(func() string {
-		if c.heal(); !m.Up() {
+		c.heal()
+		if !m.Up() {
 			return "the replica has not restarted"
 		}
 		return ""

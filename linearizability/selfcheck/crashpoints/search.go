@@ -117,7 +117,8 @@ func (t *testCase) run(o *Options, how *strategy) {
 // more fault.
 func (s *search) expand(t *testCase, how *strategy) (more []*testCase) {
 	r, n := s.report, len(t.points)
-	if r.count(t.points); t.failure != "" {
+	r.count(t.points)
+	if t.failure != "" {
 		r.Reds = append(r.Reds, Red{t.points, t.failure, t.setup.String()})
 		return nil
 	}
@@ -162,7 +163,8 @@ func (s *search) exhaustive() strategy {
 	return strategy{depth: 2, furtherFaults: func(t *testCase) (faults []*Point) {
 		for i := range t.log {
 			n := len(t.points)
-			if counts[n]++; counts[n]%max(1, [2]int{s.o.Every, s.o.Second}[n]) != 0 {
+			counts[n]++
+			if counts[n]%max(1, [2]int{s.o.Every, s.o.Second}[n]) != 0 {
 				continue
 			}
 			for k := range allKinds {

@@ -64,7 +64,8 @@ func (c *cluster) follower() *machine {
 // the group tolerates only if all its machines are healthy.
 func (c *cluster) healAndAwaitIdle() {
 	for c.heal(); c.err == nil; {
-		if c.awaitIdle(false); !c.heal() { // another fault may be injected during the wait
+		c.awaitIdle(false)
+		if !c.heal() { // another fault may be injected during the wait
 			return
 		}
 	}
@@ -114,7 +115,8 @@ func (c *cluster) isolateFollower() {
 // deposeLeader isolates the leader with entries that no other replica has. They fill several journal
 // files, and are overwritten when it returns.
 func (c *cluster) deposeLeader() {
-	if c.healAndAwaitIdle(); c.err != nil {
+	c.healAndAwaitIdle()
+	if c.err != nil {
 		return
 	}
 	m := c.leader()
@@ -152,7 +154,8 @@ func (c *cluster) displaceLearner() {
 	var joins [2]int // of the replica, and of the metadata plane
 	stale := func(group int, member *uint64) {
 		if *member != 0 {
-			if joins[group]++; (joins[group]-1)/(len(c.machines)-1) == 1 {
+			joins[group]++
+			if (joins[group]-1)/(len(c.machines)-1) == 1 {
 				*member = 1<<8 | uint64(m.ID)
 			}
 		}

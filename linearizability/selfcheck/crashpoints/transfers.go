@@ -100,7 +100,8 @@ func transferStrategy(every int) strategy {
 				if !t.allows(k, &p.Call) || k.delivers() && !p.delayed || k == StoreReturns && !p.holding {
 					continue
 				}
-				if covered.count++; covered.add(transferFeatures(t.setup, p, k, lines), true) || every > 0 && covered.count%every == 0 {
+				covered.count++
+				if covered.add(transferFeatures(t.setup, p, k, lines), true) || every > 0 && covered.count%every == 0 {
 					faults = append(faults, p.fault(k))
 				}
 			}

@@ -39,7 +39,8 @@ func (c *cluster) run() {
 		default:
 			c.next = classifySteps(c.script[i+1:])
 		}
-		if c.client.do(req); req.Kind == op.Purge || req.Kind == op.DeleteRecords {
+		c.client.do(req)
+		if req.Kind == op.Purge || req.Kind == op.DeleteRecords {
 			c.checkpointDueAt = c.ticks + removalTicks
 		}
 		if !c.profile.slow() {
@@ -73,7 +74,8 @@ func classifySteps(rest []shortscript.Step) string {
 // cuts the power of all machines, and reads and compares the state again.
 func (c *cluster) finish() {
 	for c.freeSpace(); ; {
-		if c.healAndAwaitIdle(); !c.freeSpace() {
+		c.healAndAwaitIdle()
+		if !c.freeSpace() {
 			break
 		}
 	}

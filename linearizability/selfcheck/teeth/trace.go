@@ -77,7 +77,8 @@ func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace
 			s.seed = h.failingSeeds[s.failing]
 			s.failing++
 		} else {
-			if s.lowest++; s.lowest > uint64(max(limit, failingRounds)) {
+			s.lowest++
+			if s.lowest > uint64(max(limit, failingRounds)) {
 				break
 			}
 			s.seed = s.lowest

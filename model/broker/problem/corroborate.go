@@ -133,7 +133,8 @@ func (p *Partition) CiteNamed(v *broker.Violation) {
 		if m == nil || p.Protocol {
 			continue
 		}
-		if v.Cite(m.AppendedBy); k == 0 && v.Class == broker.LostAppend {
+		v.Cite(m.AppendedBy)
+		if k == 0 && v.Class == broker.LostAppend {
 			p.citeSparing(v, m)
 		}
 	}

@@ -111,7 +111,8 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 			queue = slices.DeleteFunc(queue, func(t turn) bool { return !t.proof && (!t.quick() || t.Expect != ExpectPass) })
 		case limited(t.Model) && next.Got() != ExpectPass:
 			at := placeAfter(queue, limits[t.Name])
-			if limits[t.Name] *= attemptGrowth; at == len(queue) { // it delays no other model
+			limits[t.Name] *= attemptGrowth
+			if at == len(queue) { // it delays no other model
 				delete(limits, t.Name)
 			}
 			queue = slices.Insert(queue, at, t)

@@ -122,7 +122,8 @@ func (m *Module) Prove(ctx context.Context, z Z3, o Options) []Result {
 	results := make([]Result, len(m.proof.Steps))
 	var mu sync.Mutex
 	var group errgroup.Group
-	if group.SetLimit(runtime.NumCPU()); o.Jobs > 0 {
+	group.SetLimit(runtime.NumCPU())
+	if o.Jobs > 0 {
 		group.SetLimit(o.Jobs)
 	}
 	for i, step := range m.proof.Steps {

@@ -136,7 +136,8 @@ func (b *batch) prove(i int) string {
 				continue
 			}
 			answer, _, err := z3.solve(b.Context(), p.Query(step, &goal), []string{"rlimit=300000"})
-			if require.NoError(b, err); answer != unsat {
+			require.NoError(b, err)
+			if answer != unsat {
 				return "not proved"
 			}
 		}

@@ -22,7 +22,8 @@ type lazyLog struct {
 
 // change makes one storage call.
 func (l *lazyLog) change(next manualLog) {
-	if l.calls++; l.fault == nil || l.calls <= l.fault.Call {
+	l.calls++
+	if l.fault == nil || l.calls <= l.fault.Call {
 		l.now = next
 	}
 }

@@ -188,7 +188,8 @@ func TestPositionsEndWithTheirTopic(t *testing.T) {
 		a, b := d.pair()
 		require.NoError(t, commitError(d.do(commitRequest("g", a, 2, 0, 5, ""))))
 		d.topics = map[string]Topic{"t": {2, 4}}
-		if d.SetTopics(d.topics); failOver {
+		d.SetTopics(d.topics)
+		if failOver {
 			d.failOver()
 		}
 		require.Equal(t, kerr.UnknownTopicOrPartition, commitError(d.do(commitRequest("g", a, 2, 0, 6, ""))))

@@ -20,7 +20,8 @@ func (c *Coordinator) heartbeat(req *kmsg.HeartbeatRequest) *kerr.Error {
 		c.account(g)
 		return kerr.UnknownMemberID
 	}
-	if c.keepAlive(m); g.state == preparingRebalance {
+	c.keepAlive(m)
+	if g.state == preparingRebalance {
 		return kerr.RebalanceInProgress
 	}
 	return nil

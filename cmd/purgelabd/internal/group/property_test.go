@@ -144,7 +144,8 @@ func (w *world) disturb(c *consumer) {
 	case 4: // its request times out
 		c.waiting, c.active = 0, false
 	case 5: // the coordinator fails, perhaps in the middle of a compaction
-		if w.logBytes += 1 << 30; w.Compact() {
+		w.logBytes += 1 << 30
+		if w.Compact() {
 			copied := w.Ready().Records
 			w.log = append(w.log, copied[:w.random.IntN(len(copied)+1)]...)
 		}

@@ -72,7 +72,8 @@ func (c *Coordinator) assignedTopics(assignment []byte) (topics []assignedTopic)
 		if current, ok := c.topics[t.name]; ok {
 			t.id = int64(current.ID)
 		}
-		if in.Span(4 * max(partitions, 0)); in.Ok() && partitions > 0 {
+		in.Span(4 * max(partitions, 0))
+		if in.Ok() && partitions > 0 {
 			topics = append(topics, t)
 		}
 	}

@@ -45,7 +45,8 @@ func spawn(t *testing.T, line func(string), args ...string) (stop, kill func()) 
 	}
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have ended
-		if running.Wait(); t.Failed() {
+		running.Wait()
+		if t.Failed() {
 			t.Logf("%v:\n%s%s", args, &stdout, &stderr)
 		}
 	})

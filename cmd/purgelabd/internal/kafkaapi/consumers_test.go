@@ -180,7 +180,8 @@ func testConsumerGroups(t *testing.T, addrs []string, killNode func(id int), cli
 		for _, g := range groups {
 			running.Go(func() { f(g) })
 		}
-		if running.Wait(); t.Failed() {
+		running.Wait()
+		if t.Failed() {
 			t.FailNow()
 		}
 	}

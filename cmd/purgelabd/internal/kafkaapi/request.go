@@ -141,7 +141,8 @@ func (c *conn) accept(in *bufio.Reader) (*request, error) {
 
 func decodeBody(key kmsg.Key, version int16, body []byte) (kmsg.Request, error) {
 	req, in := key.Request(), kbin.Reader{Src: body}
-	if req.SetVersion(version); req.IsFlexible() {
+	req.SetVersion(version)
+	if req.IsFlexible() {
 		kmsg.SkipTags(&in) // the end of the header
 	}
 	return req, errors.Join(in.Complete(), req.ReadFrom(in.Src))
@@ -201,7 +202,8 @@ func (f *frame) bytes(n int) (b []byte) {
 	if !f.take(n) {
 		return nil
 	}
-	switch f.read += n; {
+	f.read += n
+	switch {
 	case f.read > maxRequestBytes:
 		f.err = fmt.Errorf("the request has more than %d bytes besides record batches", maxRequestBytes)
 	case f.read <= freeBytes:

@@ -80,7 +80,8 @@ func firstOfEach[T any](items []T, name func(T) string) iter.Seq2[T, bool] {
 		}
 		for _, item := range items {
 			n := count[name(item)]
-			if delete(count, name(item)); n > 0 && !yield(item, n > 1) {
+			delete(count, name(item))
+			if n > 0 && !yield(item, n > 1) {
 				return
 			}
 		}

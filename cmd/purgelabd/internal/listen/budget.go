@@ -139,7 +139,8 @@ func (l *Lease) Release() {
 }
 
 func (l *Lease) release() {
-	if l.add(-l.held); l.place != nil {
+	l.add(-l.held)
+	if l.place != nil {
 		l.budget.sending.Remove(l.place)
 		l.place, l.abort = nil, nil
 	}

@@ -54,7 +54,8 @@ func (b *Broker) sweepStore() {
 	}
 	for b.ctx.Err() == nil {
 		err := b.dropLogs(b.ctx, b.disposable)
-		if b.deletions.attempted(err); err != nil && b.ctx.Err() == nil {
+		b.deletions.attempted(err)
+		if err != nil && b.ctx.Err() == nil {
 			b.log.Warn("failed to remove unused logs from the store, will retry", "error", err)
 		}
 		select {

@@ -302,7 +302,8 @@ func (p *partition) remove(applied op.Number) bool {
 	if err == nil {
 		err = os.RemoveAll(p.root())
 	}
-	if p.b.deletions.attempted(err); err != nil {
+	p.b.deletions.attempted(err)
+	if err != nil {
 		p.backOff()
 		p.log.Warn("failed to remove a deleted partition, will retry", "directory", p.root(), "error", err)
 	}

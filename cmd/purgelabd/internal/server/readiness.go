@@ -39,7 +39,8 @@ func (s *Status) CheckReplicas() error {
 			if p.State == Serving || p.Founding {
 				continue
 			}
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				first = fmt.Sprintf("partition %d of topic %q is %s", p.Index, t.Name, p.State)
 			}
 		}

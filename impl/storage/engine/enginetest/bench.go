@@ -168,7 +168,8 @@ func (b *bench) holds(start, end op.Offset, first int) {
 	}
 	at, _, found, err := b.e.FirstAt(0)
 	require.NoError(b, err)
-	if require.Equal(b, end > start, found); found {
+	require.Equal(b, end > start, found)
+	if found {
 		require.Equal(b, start, at, "the first message by time")
 	}
 }

@@ -52,7 +52,8 @@ func purgeCrashes(b *bench) {
 		x.checkpoint()
 		left := call
 		x.disk.Arm(func(vfs.Label, string) crashfs.Action {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return crashfs.CrashBefore
 			}
 			return crashfs.Continue

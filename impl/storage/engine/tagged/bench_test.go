@@ -73,7 +73,8 @@ func BenchmarkRecovery(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				if i%ops == 0 {
-					if d.ProcessCrash(); !kept {
+					d.ProcessCrash()
+					if !kept {
 						d = crashfs.New()
 					}
 					fill(d)

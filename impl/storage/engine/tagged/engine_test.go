@@ -200,7 +200,8 @@ func TestRandomScripts(t *testing.T) {
 			at, n := rapid.IntRange(1, 120).Draw(rt, "call"), 0
 			action := rapid.SampledFrom([]crashfs.Action{crashfs.CrashBefore, crashfs.CrashAfter}).Draw(rt, "when")
 			v.d.Arm(func(vfs.Label, string) crashfs.Action {
-				if n++; n == at {
+				n++
+				if n == at {
 					return action
 				}
 				return crashfs.Continue

@@ -118,7 +118,8 @@ func TestSteps(t *testing.T) {
 					did, err := e.Reclaim()
 					require.NoError(t, err)
 					more = did.More
-					if flush(""); did.Folder {
+					flush("")
+					if did.Folder {
 						fmt.Fprintf(&out, "generation %d is gone\n", did.Generation)
 					}
 				}

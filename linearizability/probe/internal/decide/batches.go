@@ -173,7 +173,8 @@ func (b *Batches) decideBatch(ctx context.Context, entries []*entry, attempt int
 			}
 		}})
 	}
-	if b.Decide(ctx, runs...); len(again) == 0 {
+	b.Decide(ctx, runs...)
+	if len(again) == 0 {
 		return
 	}
 	parts := maps.Values(again)
@@ -289,7 +290,9 @@ func (b *Batches) sufficientCulprit() *Outcome {
 	for _, c := range b.currentCulprits() {
 		if c.New == nil {
 			continue
-		} else if failed++; failed == maxCulprits || c.Others != nil {
+		}
+		failed++
+		if failed == maxCulprits || c.Others != nil {
 			return &c.Outcome
 		}
 	}
@@ -309,7 +312,8 @@ func (b *Batches) skips(e *entry) bool {
 
 // release adds the outcome of one run to a script. It records the worst once no other is to come, and a failure at once.
 func (b *Batches) release(e *entry, o Outcome) {
-	if e.holds--; e.worst.Status == outcome.Failed {
+	e.holds--
+	if e.worst.Status == outcome.Failed {
 		if o.Status == outcome.Failed && o.New.Harm() != e.worst.New.Harm() { // the first harm must not hide this one
 			b.ledger.Record(&exhaustive.Case{Script: o.Run.Script, Number: e.Number}, o)
 		}

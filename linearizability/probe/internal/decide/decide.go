@@ -152,7 +152,8 @@ func (j *Judge) Decide(ctx context.Context, runs ...Run) {
 }
 
 func (j *Judge) addSuspects(q *inquiry, from *baseline.Compared, needsComparison bool) {
-	if j.replays.noteDecided(from.Recording); from.Status != outcome.Open {
+	j.replays.noteDecided(from.Recording)
+	if from.Status != outcome.Open {
 		return
 	}
 	for _, s := range reduce.Suspects(from.Recording) {

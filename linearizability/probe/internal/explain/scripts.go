@@ -94,7 +94,8 @@ func (x *Scripts) place(f *failed) error {
 	err := x.store(f)
 	command := f.dir.ReplayCommand(s.Run.Script, f.dir.Path(result.ScriptFile))
 	x.findings = append(x.findings, &group.Finding{Failure: *s.Failure, Number: f.number, Reason: s.Violation.Reason, Command: command, Run: s.Run, Recorded: x.recorded(s.Failure)})
-	if x.move(f, x.findings[len(x.findings)-1]); err != nil {
+	x.move(f, x.findings[len(x.findings)-1])
+	if err != nil {
 		return err
 	}
 	err = f.dir.WriteScript(triage.Comments(s.Failure, &result.Reproduction{}) + s.Run.Script.String())

@@ -124,7 +124,8 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 			if kills {
 				n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
 			}
-			if n.collectCalls(a); afterKill != nil && a.Effect {
+			n.collectCalls(a)
+			if afterKill != nil && a.Effect {
 				return afterKill(n, a)
 			}
 			return nil
@@ -135,7 +136,8 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 				return nil
 			}
 			n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
-			if n.collectCalls(a); a.Effect && a.Target.Failure != "" && a.Target.Kind == powerfs.Fsync {
+			n.collectCalls(a)
+			if a.Effect && a.Target.Failure != "" && a.Target.Kind == powerfs.Fsync {
 				if err := n.reboot(a.nodes); err != nil {
 					return err
 				}
@@ -213,7 +215,8 @@ func (a *active) progress() (latest time.Time, hit bool) {
 // For a fault in a recovery, recovers must wait until the broker answers or its context is done.
 func (n *Nemesis) AwaitCall(ctx context.Context, recovers func(context.Context) error) error {
 	a := n.active
-	if close(a.ended); a.Target.Recovery {
+	close(a.ended)
+	if a.Target.Recovery {
 		if err := a.untilHit(ctx, recovers); err != nil {
 			return err
 		}

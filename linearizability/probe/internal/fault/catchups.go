@@ -16,7 +16,8 @@ func (c *CatchUps) Add(events []Event) {
 		if e.Fault != Snapshot || !e.Effect {
 			continue
 		}
-		if c.Snapshots++; e.CaughtUp != nil && c.Observed == nil {
+		c.Snapshots++
+		if e.CaughtUp != nil && c.Observed == nil {
 			c.Observed = new(0)
 		}
 		if e.CaughtUp != nil && *e.CaughtUp {

@@ -77,7 +77,8 @@ func (g *Group) Watch(ctx context.Context) error {
 		more := traffic.Sleep(ctx, watchInterval)
 		g.mu.Lock()
 		err := errors.Join(g.nemesis.Cluster.Exited()...)
-		if g.mu.Unlock(); err != nil || !more {
+		g.mu.Unlock()
+		if err != nil || !more {
 			return err
 		}
 	}
@@ -143,7 +144,8 @@ func (m *Member) Attach(topic string, b adapter.Broker, t *traffic.Traffic, r *t
 // Leave lets the other members go on without this one.
 func (m *Member) Leave() {
 	g := m.group
-	if g.busy.Release(); m.turn != nil {
+	g.busy.Release()
+	if m.turn != nil {
 		close(m.turn.ended)
 	}
 	g.mu.Lock()
@@ -155,7 +157,8 @@ func (m *Member) Leave() {
 // meet waits for all other members. It returns the error of action, which runs once for all of them. Only
 // after a meeting without an error may a member read the group's nemesis, which cannot change before the next one.
 func (m *Member) meet(ctx context.Context, action func() error) error {
-	if m.releaseStore(); ctx.Err() != nil {
+	m.releaseStore()
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	g := m.group

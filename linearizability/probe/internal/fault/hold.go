@@ -122,7 +122,8 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 	held, sent, overtook := isClosed(reached), n.Recorder.Counts().Operations, make(chan struct{})
 	second := start(func() {
 		for i, step := range r.Second {
-			if step(); i == 0 {
+			step()
+			if i == 0 {
 				close(overtook)
 			}
 		}
@@ -147,7 +148,8 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 		<-first
 		<-second
 		n.Record(a.Event)
-		if n.Recorder.FaultFree(); ctx.Err() == nil && !a.Effect {
+		n.Recorder.FaultFree()
+		if ctx.Err() == nil && !a.Effect {
 			return ErrNoCall
 		}
 		return ctx.Err()

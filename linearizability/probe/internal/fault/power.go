@@ -63,7 +63,8 @@ func losePower(n *Nemesis, a *active) error {
 		state.Rule = powerfs.KeepNone
 	}
 	loss, err := n.Cluster.LosePower(a.nodes, state, n.Rand)
-	if a.SetLoss(loss); loss != nil {
+	a.SetLoss(loss)
+	if loss != nil {
 		a.note("%d unsynced changes dropped", loss.DroppedCount)
 	}
 	return err

@@ -56,7 +56,8 @@ func (m *Member) AwaitCall(ctx context.Context, _ func(context.Context) error) e
 	g, a := m.group, m.active
 	close(a.ended)
 	m.pause(func() { a.awaitQuiet(ctx) })
-	if m.own.collectCalls(a); m.hasStore {
+	m.own.collectCalls(a)
+	if m.hasStore {
 		_ = m.Gather(ctx) // fails only with ctx
 	}
 	for _, c := range a.Calls {

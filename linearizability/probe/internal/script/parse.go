@@ -187,7 +187,8 @@ func (p *parser) step(number int, words []string) (err error) {
 	case s.inOutage():
 		err = checkOutage(p.Steps, &s)
 	}
-	if p.racers++; !s.Races {
+	p.racers++
+	if !s.Races {
 		p.racers = 1
 	}
 	switch {

@@ -37,7 +37,8 @@ func (p *play) recreateUnderFault(ctx context.Context, step int) error {
 	}
 	err := errors.Join(p.awaitCall(ctx, step-1), p.Nemesis.Heal(ctx))
 	p.fault = nil
-	if close(healed); err != nil {
+	close(healed)
+	if err != nil {
 		return err
 	}
 	err = p.Await(ctx, func(waiting context.Context) error {

@@ -156,7 +156,8 @@ func (s *Script) kinds() (kinds []string) {
 	counts := map[string]int{}
 	for i := range s.Steps {
 		kind := s.Steps[i].kind()
-		if counts[kind]++; counts[kind] == 2 && kind != operation.Append && kind != Heal {
+		counts[kind]++
+		if counts[kind] == 2 && kind != operation.Append && kind != Heal {
 			kinds = append(kinds, kind)
 		}
 	}

@@ -67,7 +67,8 @@ func (e *exploring) drive(ctx context.Context) {
 				d.decideUnplanned(limited, met)
 				continue
 			}
-			if d.startTasks(ctx, limited, !d.isPast(e.timeLimit)); d.explaining == 0 {
+			d.startTasks(ctx, limited, !d.isPast(e.timeLimit))
+			if d.explaining == 0 {
 				return
 			}
 		}
@@ -105,7 +106,8 @@ func (d *driver) hasRoom() bool {
 	room := d.judge.Capacity()
 	jobs, busy := room.Batches, d.running
 	if d.explaining+d.judge.Backlog() > 0 {
-		if jobs /= 2; d.root.Nodes > 1 {
+		jobs /= 2
+		if d.root.Nodes > 1 {
 			jobs = max(room.Batches/4, min(room.Batches-1, 1))
 		}
 	}

@@ -138,7 +138,8 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 	default:
 		e.basis.Obstacle = e.out.Redact(err)
 	}
-	if replays.Close(); errors.Is(e.err, play.ErrUsage) {
+	replays.Close()
+	if errors.Is(e.err, play.ErrUsage) {
 		return nil, play.Usage(errors.New(e.out.Redact(e.err)))
 	}
 	if n := e.reports.Unexamined(); n > 0 && ctx.Err() == nil {

@@ -131,7 +131,8 @@ func (e *exploring) listOld(r *play.Recording) {
 		i, *all = len(*all), append(*all, own)
 	}
 	listed := &(*all)[i]
-	if listed.Failures++; len(own.Script) < len(listed.Script) {
+	listed.Failures++
+	if len(own.Script) < len(listed.Script) {
 		listed.Script, listed.Reason = own.Script, own.Reason
 	}
 }

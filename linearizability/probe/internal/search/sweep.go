@@ -133,7 +133,8 @@ func (s *sweeping) runSeed(ctx context.Context, _ uint64) (none struct{}, err er
 		return none, nil
 	}
 	s.summary.Version = cmp.Or(s.summary.Version, r.Version)
-	if s.tally[p.Status]++; p.Status == outcome.Undecided {
+	s.tally[p.Status]++
+	if p.Status == outcome.Undecided {
 		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: p.Reason})
 	}
 	if s.Finished != nil {

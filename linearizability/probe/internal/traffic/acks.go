@@ -85,7 +85,8 @@ func (c *client) confirmAcks() {
 func (c *client) abandonDeliveries() {
 	unsettled := slices.Concat(c.parked, c.held)
 	for _, o := range c.unconfirmed {
-		if c.recorder.complete(&o, errUnconfirmed); o.F == operation.Settle {
+		c.recorder.complete(&o, errUnconfirmed)
+		if o.F == operation.Settle {
 			unsettled = append(unsettled, delivery{o.Ask.Key, o.Ask.Payloads[0]})
 		}
 	}

@@ -91,7 +91,8 @@ func TestSettlingGetsMoreTimeAfterATimeout(t *testing.T) {
 			defer cancel()
 			traffic := lateTraffic(&lateCounter{lag: 3 * time.Second}, Options{MaxTimeout: most})
 			err := traffic.settle(ctx, func(s *settling, ctx context.Context) error { return s.awaitConsumers(ctx, s.newWait(ctx), "") })
-			if require.Equal(t, time.Second, traffic.options.Timeout); settles {
+			require.Equal(t, time.Second, traffic.options.Timeout)
+			if settles {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, "asking for the consumers' lag: no answer within 1s (--timeout)")

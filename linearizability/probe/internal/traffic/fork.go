@@ -124,7 +124,8 @@ func (f *Fork) recall(o operation.Op) {
 	case o.Outcome == operation.NoEffect:
 		r.counts.Failed++
 	case !o.HasAnswer():
-		if r.counts.Unknown++; r.fencer != nil && o.Writes() {
+		r.counts.Unknown++
+		if r.fencer != nil && o.Writes() {
 			r.fencer.unknown = append(r.fencer.unknown, unknownWrite{op: o})
 		}
 	default:

@@ -89,7 +89,8 @@ func (g *generator) next() operation.Op {
 		if !g.name(&o.Ask) {
 			continue
 		}
-		if g.requests++; o.Removes() {
+		g.requests++
+		if o.Removes() {
 			g.purges++
 			g.planFollowUps()
 		}
@@ -265,7 +266,8 @@ func bounded(n, limit int) int {
 func (g *generator) learn(o *operation.Op) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.learnTimes(o); o.Answer.Code != op.OK || o.F == operation.Poll {
+	g.learnTimes(o)
+	if o.Answer.Code != op.OK || o.F == operation.Poll {
 		return
 	}
 	if o.Removes() {

@@ -70,7 +70,8 @@ func (c *client) noteResult(err error) {
 	case errors.Is(err, adapter.ErrLimit) && faults == 0:
 		c.Stop(fmt.Errorf("a request met %w, which is no violation: %w", adapter.ErrLimit, err))
 	case err == nil:
-		if h.Answers++; faultFree {
+		h.Answers++
+		if faultFree {
 			c.healthyAfter = faults
 		}
 	case errors.Is(err, adapter.ErrCrashed) && c.healthyAfter == faults:

@@ -87,7 +87,8 @@ func lookUpTimes(stored []operation.Record, further []op.Timestamp) (times []op.
 		if r.Timestamp == nil {
 			continue
 		}
-		if add(*r.Timestamp); i == 0 {
+		add(*r.Timestamp)
+		if i == 0 {
 			add(*r.Timestamp - 1) // a broker may take the time 0 for none
 		}
 		if i == len(stored)-1 || r.At == nil || stored[i+1].At == nil || r.At.Next() != *stored[i+1].At {

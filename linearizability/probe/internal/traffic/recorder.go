@@ -186,7 +186,8 @@ func (r *Recorder) AllDown() {
 func (r *Recorder) invoke(o *operation.Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.counts.Operations++; o.Writes() {
+	r.counts.Operations++
+	if o.Writes() {
 		r.writes++
 	}
 	if o.F == operation.RecreateTopic {
@@ -223,7 +224,8 @@ func (r *Recorder) complete(o *operation.Op, failure error) {
 	case end.Type == jsonl.Fail:
 		r.counts.Failed++
 	case end.Type == jsonl.Info:
-		if r.counts.Unknown++; o.Removes() {
+		r.counts.Unknown++
+		if o.Removes() {
 			r.unsureCut = max(r.unsureCut, cutoffOf(o))
 		}
 		if o.Removes() && IsTimeout(failure) {

@@ -69,7 +69,8 @@ func (t *Traffic) PurgeUnread(ctx context.Context) error {
 	attempts := 0
 	return t.settle(ctx, func(s *settling, ctx context.Context) error {
 		// Errors are a violation only if the broker serves other requests between them.
-		if attempts++; attempts > 1 {
+		attempts++
+		if attempts > 1 {
 			if err := s.inspect(ctx, false); err != nil {
 				return err
 			}

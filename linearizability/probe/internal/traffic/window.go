@@ -75,7 +75,8 @@ func (w *Window) Replied(latency time.Duration) {
 		case latency > w.bounds.Slow:
 			w.backOff(now, latency)
 		case !now.Before(w.calm):
-			if w.quick++; now.Sub(w.grown) >= w.bounds.Pace {
+			w.quick++
+			if now.Sub(w.grown) >= w.bounds.Pace {
 				w.grow(now)
 			}
 		}

@@ -121,7 +121,8 @@ func (x *logStep) setBookmark(to offsets.Span) {
 
 // commit applies a poll's auto-commit, which never lowers the consumer's stored offset.
 func (x *logStep) commit(last offsets.Span) {
-	if last.Raise(x.mark.Span); last != x.mark.Span {
+	last.Raise(x.mark.Span)
+	if last != x.mark.Span {
 		x.setBookmark(last)
 	}
 }

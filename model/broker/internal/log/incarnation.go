@@ -289,7 +289,8 @@ func (m *Model) addRetries(original *search.Step) (added bool) {
 		}
 		step := search.Step{Op: original.Op, Call: max(o.Call, s.Call), Return: search.Forever, Key: original.Key, Flags: search.Optional}
 		x := machine.Part{Role: machine.Retry}
-		switch m.unanswered(original.Op); o.F {
+		m.unanswered(original.Op)
+		switch o.F {
 		case operation.Append:
 			step.Flags |= search.Forced
 		case operation.Poll:

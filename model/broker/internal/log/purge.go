@@ -123,7 +123,8 @@ func (m *Model) settledApart(o *operation.Op) bool {
 func (m *Model) addRestart(s search.Step) {
 	o := &m.Ops[s.Op]
 	if m.hasIntent(o) && (len(m.successions) > 0 || m.settledApart(o)) {
-		if m.addIntent(s.Op); !request.Answered(o) || m.Late(o) {
+		m.addIntent(s.Op)
+		if !request.Answered(o) || m.Late(o) {
 			return
 		}
 	}

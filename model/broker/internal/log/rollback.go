@@ -141,7 +141,8 @@ func (x *logStep) diverge(n int) bool {
 		b.lost = x.resumed.lost
 		var served logStep
 		last := *x.lastServed() // a pointer into x would move every logStep to the heap
-		if served.begin(&last, x.Execution); x.resumed.state == nil || !served.holdsAgreed() {
+		served.begin(&last, x.Execution)
+		if x.resumed.state == nil || !served.holdsAgreed() {
 			return false
 		}
 	}

@@ -59,7 +59,8 @@ func (m *Model) findTimes() {
 			continue
 		}
 		at := o.Answer.Position
-		if needs(m.shownPosition(i), m.neededEnd(i).Lo); at == nil {
+		needs(m.shownPosition(i), m.neededEnd(i).Lo)
+		if at == nil {
 			continue
 		}
 		switch e, known := m.eraOf(at.Incarnation); {

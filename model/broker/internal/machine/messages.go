@@ -435,7 +435,8 @@ func (p *History) AppendStep(i int32, classSuffix func(*operation.Op) string) (s
 	if !s.Is(search.Optional) {
 		return s, !request.Refused(&p.Ops[i])
 	}
-	if s.Flags |= search.Forced; slices.ContainsFunc(p.MessagesOf[i], (*Message).Identified) {
+	s.Flags |= search.Forced
+	if slices.ContainsFunc(p.MessagesOf[i], (*Message).Identified) {
 		return s, true
 	}
 	displaces := p.Kind == broker.Log && p.Compacts() || p.LateLimits && p.Limits.BySize()

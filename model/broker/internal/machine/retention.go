@@ -137,7 +137,8 @@ func (p *History) Superseded(entries []Entry) (out []Entry) {
 	}
 	newer := map[string]int{}
 	for _, e := range slices.Backward(entries) {
-		if newer[e.Subject]++; newer[e.Subject] > p.Limits.PerSubject && e.Subject != "" {
+		newer[e.Subject]++
+		if newer[e.Subject] > p.Limits.PerSubject && e.Subject != "" {
 			out = append(out, e)
 		}
 	}

@@ -234,7 +234,8 @@ func (x *streamStep) acknowledgeThrough() {
 func (x *streamStep) skipAll() {
 	end := x.sampledEnd(x.live)
 	if x.Ask.Key == "" && x.cursor.next == offsets.Unknown {
-		if x.variants++; x.Variant == x.variants-1 {
+		x.variants++
+		if x.Variant == x.variants-1 {
 			return
 		}
 	}

@@ -45,7 +45,8 @@ func (x *streamStep) gradualPurge() {
 	case x.Phase == machine.Secondary:
 		x.endGradualPurge()
 	default:
-		if t.running++; t.keep == 0 || n < t.keep {
+		t.running++
+		if t.keep == 0 || n < t.keep {
 			t.keep = n
 		}
 		x.extendTrimming()
@@ -63,7 +64,8 @@ func (x *streamStep) extendTrimming() {
 // purge may have gone further before that. x.variant is the number of those further messages.
 func (x *streamStep) endGradualPurge() {
 	below := x.newest(request.Keep(x.Op))
-	if x.trimming.running--; x.trimming.running == 0 {
+	x.trimming.running--
+	if x.trimming.running == 0 {
 		further := x.selectLive(below, x.trimming.below, "", len(x.live))
 		if x.variants, x.trimming = len(further)+1, (trimming{}); x.Variant > 0 {
 			below = further[x.Variant-1].Offset + 1

@@ -133,7 +133,8 @@ func (t *translator) eval(e *sany.Expr, s scope) value {
 }
 
 func (t *translator) count() {
-	if t.steps++; t.steps > maxSteps {
+	t.steps++
+	if t.steps > maxSteps {
 		refuse("the module expands to more than %d expressions", maxSteps)
 	}
 }

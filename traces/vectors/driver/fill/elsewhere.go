@@ -55,7 +55,8 @@ func (w *writer) outlastsDisk(op adapter.Op) bool {
 
 // save returns the disk with all that the log has written, or nil after a failure.
 func (w *writer) save() *inject.SharedDisk {
-	if w.sync(); w.failed() {
+	w.sync()
+	if w.failed() {
 		return nil
 	}
 	return w.dir.Save()

@@ -42,7 +42,8 @@ func (r *run) applyFailed(s vectors.Step, op adapter.Op, reply adapter.Reply) er
 	if err := r.resume(t, r.declared.Has(adapter.Replays)); err != nil {
 		return err
 	}
-	if r.noteUnacknowledged(op); r.replays && r.unacknowledged == nil {
+	r.noteUnacknowledged(op)
+	if r.replays && r.unacknowledged == nil {
 		r.pending = []adapter.Op{op}
 	}
 	r.replays = false

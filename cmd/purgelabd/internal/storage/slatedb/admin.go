@@ -19,7 +19,8 @@ func (db *DB) Stopped() error {
 			return err
 		}
 		d := decoder(result.lift())
-		switch d.take(8); { // the durable sequence number
+		d.take(8) // the durable sequence number
+		switch {
 		case !d.bool():
 			return nil
 		case d.int() == reasonFenced:

@@ -60,7 +60,8 @@ func (l *log) next(writer int64, counts ...int) (next store.State, batches []sto
 	next = l.state
 	next.Version, next.Writer = next.Version+1, writer
 	for _, n := range counts {
-		if next.Applied++; n > 1 {
+		next.Applied++
+		if n > 1 {
 			next.Timestamp += 10
 		}
 		data := fmt.Appendf(nil, "\x00\xff'%s %d %d", l.name, writer, next.End)

@@ -95,7 +95,8 @@ func (p *partition) delete(cutoff, raw int64) (low int64, code int16) {
 	if is("producer-state") {
 		clear(p.stored)
 	}
-	if census["effective deletions"]++; is("error-after-commit") && census["effective deletions"]%5 == 0 {
+	census["effective deletions"]++
+	if is("error-after-commit") && census["effective deletions"]%5 == 0 {
 		return -1, kerr.UnknownServerError.Code
 	}
 	return cutoff, 0

@@ -57,7 +57,8 @@ func (s *slowness) fail(n int, code *int16) {
 }
 
 func (s *slowness) shorten(p *kmsg.FetchResponseTopicPartition) {
-	if s.streak++; s.streak > maxStreak {
+	s.streak++
+	if s.streak > maxStreak {
 		s.streak = 0
 		return
 	}

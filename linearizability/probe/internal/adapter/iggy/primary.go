@@ -118,7 +118,8 @@ func (c *client) checkPrimary(ctx context.Context) error {
 // the metadata. Both have the first node as their primary only if that node leads the metadata.
 func (c *client) guessFirstPrimary(ctx context.Context) {
 	var metadata struct{ Nodes []struct{ Role string } }
-	if c.found(0); len(c.nodes) > 1 {
+	c.found(0)
+	if len(c.nodes) > 1 {
 		err := c.call(ctx, http.MethodGet, "/cluster/metadata", nil, &metadata)
 		c.guessed.Store(err != nil || !c.Local || len(metadata.Nodes) == 0 || !strings.EqualFold(metadata.Nodes[0].Role, "leader"))
 	}

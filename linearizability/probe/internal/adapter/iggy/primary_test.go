@@ -46,7 +46,8 @@ func TestWriteFindsThePrimary(t *testing.T) {
 				}
 				number, code, _ := strings.Cut(answer, " ")
 				status, _ := strconv.Atoi(number)
-				if w.WriteHeader(status); answer == accepts {
+				w.WriteHeader(status)
+				if answer == accepts {
 					commits.Add(1)
 				}
 				fmt.Fprintf(w, `{"code":%q}`, code)

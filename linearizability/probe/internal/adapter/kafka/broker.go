@@ -98,7 +98,8 @@ func (b *broker) with(f func(*client) error) (err error) {
 			return adapter.Setup(err)
 		}
 		err = f(c)
-		if c.Close(); err == nil {
+		c.Close()
+		if err == nil {
 			break
 		}
 	}

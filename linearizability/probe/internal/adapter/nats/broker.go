@@ -100,7 +100,8 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 		if !atLeast(c.conn.ConnectedServerVersion(), 2, 14) { // the release that added CONSUMER.RESET
 			p.Omitted = append(p.Omitted, string(operation.FeatureSeekConsumer))
 		}
-		if b.getsByTime.Store(atLeast(c.conn.ConnectedServerVersion(), 2, 11)); b.getsByTime.Load() || b.Replicas == 1 {
+		b.getsByTime.Store(atLeast(c.conn.ConnectedServerVersion(), 2, 11))
+		if b.getsByTime.Load() || b.Replicas == 1 {
 			p.Features = append(p.Features, operation.FeaturePollTimestamp)
 		}
 		if b.readsReplicas() && atLeast(c.conn.ConnectedServerVersion(), 2, 9) {

@@ -172,7 +172,8 @@ func (c *client) receive(ctx context.Context, conn *websocket.Conn, ask *operati
 		wait, cancel := context.WithTimeout(ctx, silence)
 		err := wsjson.Read(wait, conn, &m)
 		idle := wait.Err() != nil && ctx.Err() == nil
-		if cancel(); idle {
+		cancel()
+		if idle {
 			break
 		}
 		if err != nil {

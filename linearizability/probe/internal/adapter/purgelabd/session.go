@@ -190,7 +190,8 @@ func (c *client) insist(ctx context.Context, req request) (r reply, err error) {
 		if r, err = c.send(limited, req); limited.Err() != nil {
 			patience *= 2
 		}
-		if cancel(); r.final() {
+		cancel()
+		if r.final() {
 			return r, err
 		}
 		select {

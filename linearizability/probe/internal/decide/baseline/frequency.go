@@ -108,7 +108,8 @@ func (c *Comparison) Next() Sample {
 		s.Rounds++
 	}
 	shown := count(c.own, c.open[0], Shown)
-	if s.Rounds <<= c.stage - 1; c.stage == 1 && shown == len(c.own) {
+	s.Rounds <<= c.stage - 1
+	if c.stage == 1 && shown == len(c.own) {
 		s.Copies = min(fewCopies, c.maxCopies)
 	}
 	s.WithNeighbours = 2*shown < len(c.own)
@@ -130,7 +131,8 @@ func (c *Comparison) Add(own, old [][]Replay) *Difference {
 	c.open = slices.DeleteFunc(c.open, func(fact int) bool { return count(c.old, fact, Shown) > 0 && looksEqual(own, old, fact, c.stage) })
 	began := func(fact int) bool { return count(slices.Concat(old...), fact, Shown, Absent, Unable) > 0 }
 	repeated := func(fact int) bool { return count(c.own, fact, Shown) > 0 }
-	switch c.stage++; {
+	c.stage++
+	switch {
 	case len(regressions) > 0:
 		d := &Difference{Regressions: regressions, Partial: len(c.open) > len(regressions)}
 		if count(c.old, regressions[0], Shown) > 0 {

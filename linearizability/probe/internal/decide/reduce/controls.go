@@ -50,7 +50,8 @@ func (r *Reducer) WithControls(ctx context.Context, ask func(*Controls)) {
 		c := &Controls{r: r}
 		r.mu.Lock()
 		ask(c)
-		if r.mu.Unlock(); len(c.due) == 0 || ctx.Err() != nil {
+		r.mu.Unlock()
+		if len(c.due) == 0 || ctx.Err() != nil {
 			return
 		}
 		var scripts []*script.Script
@@ -67,7 +68,8 @@ func (r *Reducer) WithControls(ctx context.Context, ask func(*Controls)) {
 }
 
 func (c *control) take(run *baseline.Compared) {
-	switch c.runs++; {
+	c.runs++
+	switch {
 	case run.Result.Verdict == verdict.Pass:
 		c.passed = true
 	case run.Result.Verdict != verdict.Fail:

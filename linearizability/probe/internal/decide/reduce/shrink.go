@@ -129,7 +129,8 @@ func (k *shrinking) shrinkWorkload(ctx, limited context.Context) *Shrunk {
 		s = shrinker.Shrink(limited, &complete)
 	}
 	s = k.endWithRead(limited, s.Renamed())
-	if k.Close(); k.Adapter.SlowStart {
+	k.Close()
+	if k.Adapter.SlowStart {
 		return k.confirm(ctx, limited, s, slowConfirmations)
 	}
 	return k.confirm(ctx, limited, s, confirmations)
@@ -139,7 +140,8 @@ func (k *shrinking) shrinkWorkload(ctx, limited context.Context) *Shrunk {
 // keeps as few of them as it needs.
 func (k *shrinking) trim(ctx, limited context.Context) *Shrunk {
 	s, found, n := k.suspect, k.suspect.Script, trimConfirmations
-	if k.Say("a script has failed; replaying it alone: %s", s.Violation.Reason); k.Adapter.SlowStart {
+	k.Say("a script has failed; replaying it alone: %s", s.Violation.Reason)
+	if k.Adapter.SlowStart {
 		n = 1
 	}
 	finish := func(found *script.Script) *Shrunk {

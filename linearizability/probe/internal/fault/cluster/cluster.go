@@ -223,7 +223,8 @@ func (c *Cluster) Start(nodes []int) (err error) {
 		n.starting.Lock()
 		n.latest, err = startProcess(n.disk, n.Command, n.Dir, n.log, nil, nil)
 		n.process.Store(n.latest)
-		if n.starting.Unlock(); err != nil {
+		n.starting.Unlock()
+		if err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
 		n.latestPID.Store(int64(n.PID()))

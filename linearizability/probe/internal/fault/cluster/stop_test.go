@@ -47,7 +47,8 @@ func TestOnlyAnAbortFailsAShutdown(t *testing.T) {
 	} {
 		c := running(t, "echo panic: in an earlier run; trap '"+handler+"' TERM; "+serve)
 		stopped, err := c.Stop(nil, []int{0}, syscall.SIGTERM)
-		if require.Equal(t, 1, stopped); aborts {
+		require.Equal(t, 1, stopped)
+		if aborts {
 			require.ErrorIs(t, err, ErrShutdown, handler)
 		} else {
 			require.NoError(t, err, handler)

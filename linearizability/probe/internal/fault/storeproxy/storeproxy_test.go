@@ -81,7 +81,8 @@ func TestSignedPartsOfARequestStay(t *testing.T) {
 		require.NoError(t, err)
 		response.Body.Close()
 		require.Equal(t, status, response.StatusCode)
-		if w.Close(); failure == powerfs.FailsAfter {
+		w.Close()
+		if failure == powerfs.FailsAfter {
 			require.Equal(t, []string{p.Addr(), target, "signature", "4", "body"}, <-got)
 		}
 		require.Empty(t, got)

@@ -274,7 +274,8 @@ func batchKey(t *trial, steps []script.Step) string {
 	for _, s := range steps {
 		if s.IsFault() || s.Verb == script.Heal || s.Verb == script.WriteBack || s.Verb == script.Wait || s.Verb == script.Elect {
 			reboots := s.Target.Failure != "" && s.Target.Kind == powerfs.Fsync
-			if key += fmt.Sprint(" ", s.Verb, s.Target.Window, reboots); !t.store {
+			key += fmt.Sprint(" ", s.Verb, s.Target.Window, reboots)
+			if !t.store {
 				key += string(s.Target.Failure)
 			}
 		}

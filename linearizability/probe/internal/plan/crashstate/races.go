@@ -68,7 +68,8 @@ func (p *Plan) listRaces(length int) {
 			p.leaveOut("the races of a topic's deletion, which no request can overlap on this target")
 		}
 		for _, first := range sides {
-			if listed++; len(first) > 1 || listed%p.scripts.Shard.Count != p.scripts.Shard.Number%p.scripts.Shard.Count {
+			listed++
+			if len(first) > 1 || listed%p.scripts.Shard.Count != p.scripts.Shard.Number%p.scripts.Shard.Count {
 				continue
 			}
 			for _, role := range p.heldRoles(first) {
@@ -169,7 +170,8 @@ func (p *Plan) addHolds(s *site, calls []powerfs.Selector) {
 				steps := slices.Concat(s.withHold(fault.Target{Selector: call, After: after}), pair.second.asSecond(s.Topic))
 				p.addRace(t, pair.required && depth == 0 && !after || pair.eachCall && !again, append(steps, read, heal))
 			}
-			if add(false, false, depth); powerfs.SuspendsAfter(call.Kind) {
+			add(false, false, depth)
+			if powerfs.SuspendsAfter(call.Kind) {
 				add(true, false, depth+delayAfter)
 			}
 			add(false, true, depth+delayAgain)

@@ -113,7 +113,8 @@ func (p *Plan) Decided(c *exhaustive.Case) {
 		t.required = false
 		return
 	}
-	if p.close(c); t.fault != nil {
+	p.close(c)
+	if t.fault != nil {
 		p.scope.Trials[t.fault.Name]++
 	}
 	if t.traced = true; t.pair != nil {

@@ -184,7 +184,8 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	if !t.expanded {
 		p.expand(t.site, r)
 	}
-	if p.mu.Unlock(); crash == nil || t.redundant {
+	p.mu.Unlock()
+	if crash == nil || t.redundant {
 		return nil
 	}
 	states := r.states(crash, cluster)

@@ -25,7 +25,8 @@ const (
 // expand takes the first recording of a site. It adds the trials that fail its calls, and the script's further sites.
 func (p *Plan) expand(s *site, r *recording) {
 	s.expanded, s.late, s.hit, s.booted = true, r.late, map[powerfs.Selector]bool{}, map[string]bool{}
-	if p.noteUnreachedCalls(r.Event); len(r.Calls) > 0 {
+	p.noteUnreachedCalls(r.Event)
+	if len(r.Calls) > 0 {
 		s.confined = s.store || !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
 			return !c.Within(func(path string) bool { return strings.Contains(path, r.topic) })
 		})
@@ -57,7 +58,8 @@ func (p *Plan) expand(s *site, r *recording) {
 	for _, call := range r.calls {
 		s.hit[call] = false
 	}
-	if p.scope.Seen += len(s.hit); s.failsCalls && len(r.calls) > 0 {
+	p.scope.Seen += len(s.hit)
+	if s.failsCalls && len(r.calls) > 0 {
 		p.addFailedCalls(s, r)
 	}
 }
@@ -163,7 +165,8 @@ func (p *Plan) addVariants(first *site, r *recording) {
 		p.addRead(first, rank+delayAppend)
 		p.addRecreation(first, rank+delayVariation)
 	}
-	if p.addAppends(first, rank+delayAppend, appends); len(r.calls) == 0 {
+	p.addAppends(first, rank+delayAppend, appends)
+	if len(r.calls) == 0 {
 		return
 	}
 	if first.harmsDisk && !first.store {

@@ -28,7 +28,8 @@ func TestTransferHasRequestsInEachPhase(t *testing.T) {
 	var texts []string
 	for _, batch := range allBatches(p) {
 		for _, c := range batch {
-			if p.Decided(c); c.Transfers() {
+			p.Decided(c)
+			if c.Transfers() {
 				require.Equal(t, batch[0].FaultSteps(), c.FaultSteps())
 				parsed, err := script.Parse("generated", c.String())
 				require.NoError(t, err)

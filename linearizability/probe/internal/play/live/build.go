@@ -106,7 +106,8 @@ func (b *build) playBatch(ctx context.Context, shared *Batch) {
 		}
 	}
 	for _, p := range shared.Probes {
-		if p.MoveTo(host.Out); lead.Adapter.SlowStart { // only such a broker is used again
+		p.MoveTo(host.Out)
+		if lead.Adapter.SlowStart { // only such a broker is used again
 			p.Shared = nodes
 		}
 		p.Seed, p.Incomplete = host.Seed, err

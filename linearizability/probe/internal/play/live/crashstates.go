@@ -40,7 +40,8 @@ func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan,
 		p.takeInMemory(r.Recording)
 		own, traced := p.Result, trace.Result
 		own.Topic, own.Version, own.Semantics, own.Allow, own.Contract = traced.Topic, traced.Version, traced.Semantics, traced.Allow, traced.Contract
-		if p.Decide(context.WithoutCancel(ctx)); own.Verdict != verdict.Pass {
+		p.Decide(context.WithoutCancel(ctx))
+		if own.Verdict != verdict.Pass {
 			if logs == nil {
 				logs = lead.ReadLogs(d)
 			}

@@ -53,7 +53,8 @@ func (p *Probe) drive(ctx context.Context, nodes *Deployment) error {
 	bystander.probe.Result.Topic = p.Result.Topic + "b"
 	job := p.job(func(context.Context) error { return nil })
 	target.Bystander, job.Stream = create, history
-	if p.take(target.Play(ctx, job)); p.Then != nil {
+	p.take(target.Play(ctx, job))
+	if p.Then != nil {
 		p.Then(nodes, p)
 	}
 	return errors.Join(p.Incomplete, history.Close())

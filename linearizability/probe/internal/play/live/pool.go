@@ -28,7 +28,8 @@ func (pool *Pool) Acquire(ctx context.Context, p *Probe) (d *Deployment, err err
 		d = pool.idle[i]
 		pool.idle = slices.Delete(pool.idle, i, i+1)
 	}
-	if pool.mu.Unlock(); d != nil {
+	pool.mu.Unlock()
+	if d != nil {
 		return d, nil
 	}
 	return pool.Start(ctx, p)

@@ -103,7 +103,8 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 	for attempt, begin := 1, time.Now(); ; attempt++ {
 		limited, cancel := adapter.WithTimeout(ctx, t.attemptTimeout())
 		profile, err := t.Broker.Create(limited)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return profile, nil
 		}
 		err = adapter.RedactReply(err, p.Secrets().Foreign)

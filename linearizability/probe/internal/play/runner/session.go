@@ -155,7 +155,8 @@ func (s *Session) exited() error {
 // Finish closes the clients, and returns the recording. err says why it is incomplete, or is nil.
 func (s *Session) Finish(ctx context.Context, err error) *Recording {
 	r, clients := s.recording, s.Clients
-	if clients.Close(); ctx.Err() != nil { // the broker had no time to recover from its latest errors
+	clients.Close()
+	if ctx.Err() != nil { // the broker had no time to recover from its latest errors
 		s.Recorder.Fault("interrupted", "")
 	}
 	r.Incomplete = errors.Join(err, s.Recorder.Flush())

@@ -60,7 +60,8 @@ func (s *Session) MeasureSpace(ctx context.Context, limit time.Duration) (grown 
 			largest[i] = max(largest[i], size) // a follower or a write buffer may lag
 			space.Initial, space.Before, space.After = space.Initial+initial[i], space.Before+largest[i], space.After+size
 			if largest[i]-initial[i] >= appended/2 {
-				if grown++; largest[i]-size < appended/2 {
+				grown++
+				if largest[i]-size < appended/2 {
 					kept = nodes.Nodes[i].Name
 				}
 			}
