@@ -25,7 +25,7 @@ type listed struct {
 	Standard   bool
 	DepOnly    bool
 	GoFiles    []string
-	TestGoFiles, XTestGoFiles, IgnoredGoFiles,
+	CgoFiles, TestGoFiles, XTestGoFiles, IgnoredGoFiles,
 	Imports, TestImports, XTestImports, Deps []string
 	Module *struct {
 		Path string
