@@ -3,6 +3,7 @@ package traces
 import (
 	"purgelab/impl/observe"
 	"purgelab/model/op"
+	"purgelab/traces/behaviours"
 )
 
 // This file builds the steps of a group piece. The group modules take a purge, a boot and a
@@ -12,13 +13,13 @@ import (
 // Propose is the TLA+ action that appends ops to the specification's log. Traces do not record it.
 // When a new incarnation starts, the validator inserts one Propose step for the ops that the
 // incarnation adds to the log.
-const Propose observe.Action = "Propose"
+const Propose observe.Action = behaviours.Propose
 
 // RequestPurge is the TLA+ action in which the metadata plane commits a purge request. Traces do not
 // record it, but in the design reset-record a replica may purge only after it. The validator
 // therefore inserts one RequestPurge at the start of a replica group's trace. That step requests the
 // highest generation in the trace, which permits all of the trace's purges.
-const RequestPurge observe.Action = "RequestPurge"
+const RequestPurge observe.Action = behaviours.RequestPurge
 
 // groupPurgeBegin lists the fields that the group level reads of a PurgeBegin. Only the variant
 // in-place has that step there, so the design's rules do not list it.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
 	"purgelab/traces"
@@ -87,7 +88,7 @@ func TestResumedCleanupIsNoRejoin(t *testing.T) {
 // runTraces holds the traces of the simulated runs listed in the variable "judged". Outside the nightly suite,
 // it keeps only the first run and the runs that use compaction and no tuning.
 var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
-	seen := map[string]int{}
+	seen := map[observe.Action]int{}
 	for _, s := range judged {
 		if s.Ops == 0 {
 			s.Ops = 50
@@ -96,13 +97,16 @@ var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 		require.NoError(t, err)
 		tr := traceOf(t, r)
 		for _, l := range tr.Lines {
-			seen[string(l.Action)]++
+			seen[l.Action]++
 		}
 		if suite.Exhaustive() || s.CompactOps > 0 && s.Tune == "" || len(list) == 0 {
 			list = append(list, tr)
 		}
 	}
-	for _, a := range []string{"Rejoin", "Joined", "ChangeMembers", "NewIncarnation", "Compact", "CommitInstall", "CopyState", "BeginSequence", "PurgeDuplicate", "Filtered", "Hold", "MaterializeFails", "Shutdown"} {
+	for _, a := range []observe.Action{
+		observe.Rejoin, observe.Joined, observe.ChangeMembers, observe.NewIncarnation, observe.Compact, observe.CommitInstall,
+		observe.CopyState, observe.BeginSequence, observe.PurgeDuplicate, observe.Filtered, observe.Hold, observe.MaterializeFails, observe.Shutdown,
+	} {
 		require.Positive(t, seen[a], "%s: choose other seeds", a)
 	}
 	return list

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
+	"purgelab/traces/behaviours"
 )
 
 // These constants name the trace events of a snapshot transfer. Replicas never emit CommitElsewhere. The
@@ -19,7 +20,7 @@ const (
 	DropTransfer    observe.Action = observe.DropTransfer
 	ReclaimOld      observe.Action = observe.ReclaimOld
 	CopyState       observe.Action = observe.CopyState
-	CommitElsewhere observe.Action = "CommitElsewhere"
+	CommitElsewhere observe.Action = behaviours.CommitElsewhere
 )
 
 // transferRules holds the schemas of the trace events of a snapshot transfer. Two of them change no

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"purgelab/impl/observe"
 )
 
 // corrected marks a kind of mutation that also corrects the event count in the header.
@@ -38,21 +40,21 @@ var unnoticed = []struct {
 	{"event lost" + corrected, "Serve", "", "serving is optional; leading and answering are validated at the group level", nil},
 	{"event lost" + corrected, "BecomeLeader", "", "the first leader may lead from the start", (*mutant).first},
 	{"event lost" + corrected, "ChangeMembers", "", "another replica reports the same change", (*mutant).reportedTwice},
-	{"event lost" + corrected, "PowerLoss", "", "BeginSequence implies the power loss", next("BeginSequence")},
-	{"event lost" + corrected, "StageState CommitInstall CopyState", "", "the next boot implies the step", next("Boot")},
+	{"event lost" + corrected, "PowerLoss", "", "BeginSequence implies the power loss", next(observe.BeginSequence)},
+	{"event lost" + corrected, "StageState CommitInstall CopyState", "", "the next boot implies the step", next(observe.Boot)},
 	{"event lost" + corrected, "Materialize Commit Journal PurgeBegin PurgeSwitch PurgeComplete Boot Joined ChangeMembers NewIncarnation StageManifest", "",
-		"a crash, or the end of the run, may come before a step is reported", next("", "ProcessCrash", "PowerLoss")},
+		"a crash, or the end of the run, may come before a step is reported", next("", observe.ProcessCrash, observe.PowerLoss)},
 	{prefix, "trace", "", "a prefix of a valid trace is valid", nil},
 	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither event changes the state, and both report the same state", nil},
 }
 
 // next returns a condition that holds if the replica's next action after the mutated event is one of
 // the given actions. "" stands for the end of the trace.
-func next(some ...string) func(*mutant) bool {
+func next(some ...observe.Action) func(*mutant) bool {
 	return func(m *mutant) bool {
 		for _, e := range m.in.said[m.at+1:] {
 			if e["replica"] == m.in.said[m.at]["replica"] {
-				return slices.Contains(some, fmt.Sprint(e["action"]))
+				return slices.Contains(some, observe.Action(fmt.Sprint(e["action"])))
 			}
 		}
 		return slices.Contains(some, "")

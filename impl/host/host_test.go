@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"
@@ -14,7 +15,7 @@ import (
 // A replica that does not fsync before it acknowledges trusts its disk after a process
 // crash, but not after a power loss.
 func TestOnlyPowerLossMakesAReplicaSuspect(t *testing.T) {
-	for action, failure := range map[string]Failure{"ProcessCrash": ProcessCrash(), "PowerLoss": PowerLoss(nil)} {
+	for action, failure := range map[observe.Action]Failure{observe.ProcessCrash: ProcessCrash(), observe.PowerLoss: PowerLoss(nil)} {
 		m := NewMachine(1, nil)
 		require.NoError(t, m.Format("test", 0, 1))
 		boot := func(seed uint64) replica.View {
@@ -26,8 +27,8 @@ func TestOnlyPowerLossMakesAReplicaSuspect(t *testing.T) {
 		}
 		require.False(t, boot(1).Joining)
 		require.EqualValues(t, action, m.Crash(failure))
-		require.Equal(t, action == "PowerLoss", m.Off)
-		require.Equal(t, action == "PowerLoss", boot(2).Joining)
+		require.Equal(t, action == observe.PowerLoss, m.Off)
+		require.Equal(t, action == observe.PowerLoss, boot(2).Joining)
 	}
 }
 

@@ -1,41 +1,45 @@
 package report
 
-import "purgelab/traces/tlc"
+import (
+	"purgelab/impl/observe"
+	"purgelab/traces/behaviours"
+	"purgelab/traces/tlc"
+)
 
 // provedActions describes the actions of the proved modules, which use some names in another sense. A step's own caption
 // takes the place of the text.
 var provedActions = map[string]map[string]action{
 	"Purge": {
-		"Commit":         actions["CommitElsewhere"],
+		"Commit":         actions[behaviours.CommitElsewhere],
 		"ApplyAppend":    {"applies an append", routine},
 		"ApplyStore":     {"applies a store of the bookmark", routine},
 		"ApplyOther":     {"applies an op without an effect", routine},
-		"PurgeDuplicate": actions["PurgeDuplicate"],
+		"PurgeDuplicate": actions[observe.PurgeDuplicate],
 		"Skip":           {"skips an op", routine}, // in a specification that an earlier release exported
-		"Checkpoint":     actions["Checkpoint"],
-		"PurgeBegin":     actions["PurgeBegin"],
-		"PurgeSwitch":    actions["PurgeSwitch"],
-		"PurgeComplete":  actions["PurgeComplete"],
+		"Checkpoint":     actions[observe.Checkpoint],
+		"PurgeBegin":     actions[observe.PurgeBegin],
+		"PurgeSwitch":    actions[observe.PurgeSwitch],
+		"PurgeComplete":  actions[observe.PurgeComplete],
 		"Reclaim":        {"removes a directory", routine},
-		"Boot":           actions["Boot"],
-		"PowerLoss":      actions["PowerLoss"],
-		"Install":        actions["CommitInstall"],
+		"Boot":           actions[observe.Boot],
+		"PowerLoss":      actions[observe.PowerLoss],
+		"Install":        actions[observe.CommitInstall],
 		"Poll":           {"the consumer reads the next message", routine},
 	},
 	"PurgeInPlace": {
-		"Commit":        actions["CommitElsewhere"],
-		"Apply":         actions["Apply"],
-		"Checkpoint":    actions["Checkpoint"],
-		"PurgeBegin":    actions["PurgeBegin"],
+		"Commit":        actions[behaviours.CommitElsewhere],
+		"Apply":         actions[behaviours.Apply],
+		"Checkpoint":    actions[observe.Checkpoint],
+		"PurgeBegin":    actions[observe.PurgeBegin],
 		"Unlink":        {"unlinks files", purging},
-		"SyncDir":       actions["SyncDir"],
-		"SyncFails":     actions["SyncFails"],
+		"SyncDir":       actions[behaviours.SyncDir],
+		"SyncFails":     actions[observe.SyncFails],
 		"PurgeSwitch":   {"writes the checkpoint of the new generation", purging},
-		"PurgeComplete": actions["PurgeComplete"],
-		"Boot":          actions["Boot"],
-		"ProcessCrash":  actions["ProcessCrash"],
-		"PowerLoss":     actions["PowerLoss"],
-		"Install":       actions["CommitInstall"],
+		"PurgeComplete": actions[observe.PurgeComplete],
+		"Boot":          actions[observe.Boot],
+		"ProcessCrash":  actions[observe.ProcessCrash],
+		"PowerLoss":     actions[observe.PowerLoss],
+		"Install":       actions[observe.CommitInstall],
 	},
 	"DeleteRecords": {
 		"Fence":         {"a server takes a partition over", notable},
@@ -60,15 +64,16 @@ func actionOf(s tlc.Step) (string, action) {
 	last, recorded := s.Lookup("last")
 	inner, _ := last.Field("a")
 	_, ofContract := last.Field("q")
+	outerAction, innerAction := actions[observe.Action(s.Action)], actions[observe.Action(inner.Plain())]
 	switch {
 	case s.Module != "" && !recorded && len(s.State) > 0:
 		return s.Action, provedActions[s.Module][s.Action]
-	case s.Action == "Refuse" && ofContract:
+	case observe.Action(s.Action) == observe.Refuse && ofContract:
 		return s.Action, action{"a request is refused", routine}
-	case actions[s.Action].text == "" && actions[inner.Plain()].text != "":
-		return inner.Plain(), actions[inner.Plain()]
+	case outerAction.text == "" && innerAction.text != "":
+		return inner.Plain(), innerAction
 	}
-	return s.Action, actions[s.Action]
+	return s.Action, outerAction
 }
 
 // failedSteps says which step of a purge in ResetRecord fails. Its keys are the values of work.step, which

@@ -349,7 +349,7 @@ func eventSteps(events []candidate[tracedEvent]) []step {
 	out := []step{}
 	previous := map[op.Partition][]*replicaState{}
 	for _, c := range events {
-		e, a := &c.item.Event, actions[string(c.item.Action)]
+		e, a := &c.item.Event, actions[c.item.Action]
 		s := step{
 			Number: c.number, Time: e.Time, Partition: int(e.Partition), Replica: e.Replica, Op: e.Op,
 			Action: excerpt.Name(string(e.Action)), Kind: a.kind, Text: stepText(a, eventFacts(e)), States: map[int][]string{},

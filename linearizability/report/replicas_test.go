@@ -38,7 +38,7 @@ func TestTrackedStatesOfCorrectRuns(t *testing.T) {
 		require.Equal(t, verdict.Pass, r.Verdict)
 		tr := newTracker(r.Settings.Replicas)
 		for _, e := range r.Trace {
-			require.Contains(t, actions, string(e.Action))
+			require.Contains(t, actions, e.Action)
 			states := tr.observe(&e)
 			own := states[e.Replica-1]
 			if e.Action == observe.Reply && !own.down {

@@ -168,7 +168,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 		if b == nil {
 			return bad("expected a behaviour header, found %q", excerpt.Value(string(in.Bytes())))
 		}
-		if l.Action == "" || len(b.Acts) == 0 && l.Action != "Init" {
+		if l.Action == "" || len(b.Acts) == 0 && l.Action != Init {
 			return bad("invalid action %q: every line needs an action, and the first must be Init", l.Action)
 		}
 		state := map[string]any{}

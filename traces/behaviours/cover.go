@@ -41,7 +41,7 @@ func (g *Graph) begin(number int) *Behaviour {
 	b := &Behaviour{Header: g.head}
 	b.Number = number
 	b.add(g.act(Act{}, 0))
-	b.Acts[0].Action = "Init"
+	b.Acts[0].Action = Init
 	return b
 }
 

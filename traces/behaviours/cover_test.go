@@ -28,7 +28,7 @@ func covered(t require.TestingT, g *Graph) int {
 	taken := make([]bool, len(g.from))
 	acts := 0
 	require.NoError(t, g.Cover(func(b *Behaviour) error {
-		require.Equal(t, "Init", string(b.Acts[0].Action))
+		require.Equal(t, Init, b.Acts[0].Action)
 		require.Equal(t, g.states[0], b.Acts[0].State)
 		for i, a := range b.Acts[1:] {
 			n := number(a.With["t"])

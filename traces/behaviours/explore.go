@@ -181,7 +181,7 @@ func Simulate(ctx context.Context, tool tlc.Tool, spec string, m models.Model, c
 		if bad != nil {
 			return
 		}
-		if a.Action == "Init" {
+		if a.Action == Init {
 			flush()
 			h.Number++
 			b = &Behaviour{Header: h}

@@ -69,11 +69,11 @@ func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 			r := replicaName(a.Replica)
 			logged := func(a *behaviours.Act) int { return len(a.State["log"].([]any)) }
 			switch a.Action {
-			case "Elect":
+			case behaviours.Elect:
 				note("elections that cut the log", logged(a) < logged(&b.Acts[i]))
-			case "Receive":
+			case behaviours.Receive:
 				note("journals that hold what was cut", len(was.Journal[r]) >= len(now.Journal[r]))
-			case "LosePower":
+			case behaviours.LosePower:
 				note("losses of what was written", len(now.Journal[r]) < len(was.Journal[r]))
 				note("losses of what was acknowledged", len(now.Journal[r]) < was.Acked[r])
 			case observe.NewIncarnation:
@@ -82,7 +82,7 @@ func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 			case observe.Rejoin:
 				rejoined = true
 				note("rejoins in a later incarnation", was.Inc > 1)
-			case "ReplaceDisk":
+			case behaviours.ReplaceDisk:
 				note("disks replaced after a rejoin", rejoined)
 			}
 		}
@@ -135,21 +135,21 @@ func TestAgreedDifferences(t *testing.T) {
 			}
 		}
 		none := []any{}
-		add := func(name string, with, s map[string]any) {
+		add := func(name observe.Action, with, s map[string]any) {
 			a := behaviours.Act{With: with, State: s}
-			a.Action, a.Replica = observe.Action(name), 1
+			a.Action, a.Replica = name, 1
 			fmt.Sscanf(fmt.Sprint(with["r"]), "r%d", &a.Replica)
 			b.Acts = append(b.Acts, a)
 		}
-		add("Init", nil, state(per(none, none, none), per(0.0, 0.0, 0.0), per(0.0, 0.0, 0.0), 0))
-		add("ProposeAt", map[string]any{"r": "r1", "v": "persisted", "n": 1.0}, state(per(entry(), none, none), per(0.0, 0.0, 0.0), per(0.0, 0.0, 0.0), 0))
-		add("SyncJournal", map[string]any{"r": "r1"}, state(per(entry(), none, none), per(1.0, 0.0, 0.0), per(1.0, 0.0, 0.0), 0))
-		add("Receive", map[string]any{"r": "r2", "n": 1.0}, state(per(entry(), entry(), none), per(1.0, 0.0, 0.0), per(1.0, 0.0, 0.0), 0))
-		add("SyncJournal", map[string]any{"r": "r2"}, state(per(entry(), entry(), none), per(1.0, 1.0, 0.0), per(1.0, 1.0, 0.0), 0))
-		add("CommitBy", map[string]any{"by": []any{"r1", "r2"}, "n": 1.0}, state(per(entry(), entry(), none), per(1.0, 1.0, 0.0), per(1.0, 1.0, 0.0), 1))
+		add(behaviours.Init, nil, state(per(none, none, none), per(0.0, 0.0, 0.0), per(0.0, 0.0, 0.0), 0))
+		add(behaviours.ProposeAt, map[string]any{"r": "r1", "v": "persisted", "n": 1.0}, state(per(entry(), none, none), per(0.0, 0.0, 0.0), per(0.0, 0.0, 0.0), 0))
+		add(behaviours.SyncJournal, map[string]any{"r": "r1"}, state(per(entry(), none, none), per(1.0, 0.0, 0.0), per(1.0, 0.0, 0.0), 0))
+		add(behaviours.Receive, map[string]any{"r": "r2", "n": 1.0}, state(per(entry(), entry(), none), per(1.0, 0.0, 0.0), per(1.0, 0.0, 0.0), 0))
+		add(behaviours.SyncJournal, map[string]any{"r": "r2"}, state(per(entry(), entry(), none), per(1.0, 1.0, 0.0), per(1.0, 1.0, 0.0), 0))
+		add(behaviours.CommitBy, map[string]any{"by": []any{"r1", "r2"}, "n": 1.0}, state(per(entry(), entry(), none), per(1.0, 1.0, 0.0), per(1.0, 1.0, 0.0), 1))
 		lost := state(per(entry(), entry(), none), per(1.0, 1.0, 0.0), per(1.0, 1.0, 0.0), 1)
 		lost["suspect"] = per(-1.0, -1.0, 0.0)
-		add("LosePower", map[string]any{"r": "r3", "n": 0.0}, lost)
+		add(behaviours.LosePower, map[string]any{"r": "r3", "n": 0.0}, lost)
 		diff, err := Replay(b, 0)
 		require.NoError(t, err)
 		require.Nil(t, diff)

@@ -58,7 +58,7 @@ var ErrNotTaken = errors.New("not taken")
 
 // withLeader lists the TLA+ actions of a follower that depend on the leader's log or snapshot. A test
 // can check their outcome only if it records the leader's events as well as the follower's.
-var withLeader = []observe.Action{"CommitElsewhere", observe.StageManifest, observe.RefuseTransfer}
+var withLeader = []observe.Action{behaviours.CommitElsewhere, observe.StageManifest, observe.RefuseTransfer}
 
 // NeedsLeader reports whether a follower's TLA+ action a depends on the leader's log or snapshot. A
 // test with such an action must call Drive.ShowLeader, so that the leader's events are recorded too.
@@ -82,7 +82,7 @@ func (v *Drive) Take(action *behaviours.Act) error {
 		return ErrNotTaken
 	}
 	ends := a.Action == observe.ProcessCrash || a.Action == observe.PowerLoss || a.Action == observe.BeginSequence
-	if o := d.partialBoot; (ends || a.Action == "Recreate") && o != nil { // emit the events of the interrupted boot
+	if o := d.partialBoot; (ends || a.Action == behaviours.Recreate) && o != nil { // emit the events of the interrupted boot
 		d.partialBoot = nil
 		o.image(d)
 	}
@@ -256,7 +256,7 @@ const patience = 15
 // test script, one per line. The script can be run later without b, and with any defects switched on.
 func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	diff, err = follow(b, defects, func(d *driver, a *behaviours.Act) {
-		if a.Action == "Init" {
+		if a.Action == behaviours.Init {
 			return
 		}
 		line := Words(a)

@@ -215,6 +215,13 @@ type notTaken struct{ action observe.Action }
 
 func (m *notTaken) Error() string { return fmt.Sprintf("no %s step", m.action) }
 
+// These are the parts of an action that notTaken can name.
+const (
+	joinRequest      observe.Action = "Join"
+	snapshotRequest  observe.Action = "snapshot request"
+	snapshotResponse observe.Action = "snapshot response"
+)
+
 // runConsensus does all pending consensus work.
 func (d *driver) runConsensus() error {
 	for d.Replica.View().Agreeing {

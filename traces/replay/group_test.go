@@ -87,10 +87,10 @@ func TestGroups(t *testing.T) {
 			list := drawn(t, c.model, c.count)
 			follows(t, list)
 			t.Run("shows", func(t *testing.T) {
-				taken, steps := map[string]int{}, map[string]int{} // of new members
+				taken, steps := map[observe.Action]int{}, map[string]int{} // of new members
 				for _, b := range list {
 					for _, a := range b.Acts {
-						taken[string(a.Action)]++
+						taken[a.Action]++
 						if step := completed(b, &a).With["step"]; step != nil {
 							steps[fmt.Sprint(step)]++
 						}
@@ -106,8 +106,8 @@ func TestGroups(t *testing.T) {
 				begins := strings.Contains(c.model, "succession")
 				rejoins := begins && !hasTransfers(list[0]) || strings.Contains(c.model, "rejoin")
 				require.Equal(t, rejoins, steps["learner"] > 0 && steps["voter"] > 0 && steps["end"] > 0)
-				require.Equal(t, rejoins, taken["Rejoin"] > 0)
-				require.Equal(t, begins, taken["NewIncarnation"] > 0)
+				require.Equal(t, rejoins, taken[observe.Rejoin] > 0)
+				require.Equal(t, begins, taken[observe.NewIncarnation] > 0)
 				if hasTransfers(list[0]) {
 					seen := seenOf(list)
 					for _, what := range slices.Sorted(maps.Keys(seen)) {
@@ -119,7 +119,7 @@ func TestGroups(t *testing.T) {
 					for _, r := range g.Rows {
 						transfers := Moves(&behaviours.Act{Event: observe.Event{Action: r.Action}})
 						if title(g.Name, g.InPlace) == designOf(list[0]) && !rejoins && !begins && r.Action != observe.Rejoin && r.Action != observe.NewIncarnation && (!transfers || hasTransfers(list[0])) {
-							require.Positive(t, taken[string(r.Action)], "%s is in the table and was never taken", r.Action)
+							require.Positive(t, taken[r.Action], "%s is in the table and was never taken", r.Action)
 						}
 					}
 				}

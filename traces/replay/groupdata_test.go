@@ -20,7 +20,7 @@ func heldOf(list []*behaviours.Behaviour) map[string]int {
 	if list[0].Design != "advance" {
 		n["purges of messages"], n["purges of bookmarks"] = 0, 0
 	}
-	removes := observe.Action(observe.PurgeComplete)
+	removes := observe.PurgeComplete
 	if VariantsOf(list[0]).InPlace {
 		removes = observe.PurgeBegin
 	}
@@ -32,7 +32,7 @@ func heldOf(list []*behaviours.Behaviour) map[string]int {
 			switch a.Action {
 			case observe.Boot:
 				booted[r] = true
-			case "PurgeLocally", removes:
+			case behaviours.PurgeLocally, removes:
 				before := b.Acts[i-1].State["rep"].(map[string]any)[r].(map[string]any)
 				if hasMessages(before) {
 					n["purges of messages"]++

@@ -103,7 +103,10 @@ func (v *GroupDrive) Incarnation() (i op.Incarnation, after int) {
 func (v *GroupDrive) Op(n op.Number) int { return v.g.reached(n) }
 
 // withoutLeader lists the actions that need no leader.
-var withoutLeader = []observe.Action{"RequestPurge", "PurgeLocally", observe.BecomeLeader, observe.ProcessCrash, observe.PowerLoss, observe.Boot, observe.Rejoin, observe.NewIncarnation, observe.CommitInstall, "DropOffer", observe.RefuseTransfer}
+var withoutLeader = []observe.Action{
+	behaviours.RequestPurge, behaviours.PurgeLocally, observe.BecomeLeader, observe.ProcessCrash, observe.PowerLoss, observe.Boot,
+	observe.Rejoin, observe.NewIncarnation, observe.CommitInstall, behaviours.DropOffer, observe.RefuseTransfer,
+}
 
 // Take makes the replica group perform one TLA+ action, such as Commit or PowerLoss. It returns
 // ErrNotTaken if the group cannot. If a replica halts on an error, Take simulates its crash and
@@ -131,7 +134,7 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 			}
 		}
 	}
-	if a.Action == "RequestPurge" {
+	if a.Action == behaviours.RequestPurge {
 		v.intent = a.G
 		g.watch.Asked(purgeToken+uint64(v.intent), &op.Request{Kind: op.Purge, Intent: v.intent})
 	}
@@ -196,7 +199,7 @@ func FollowGroup(b *behaviours.Behaviour, defects defect.Set) (words []string, d
 		if err != nil {
 			return nil, nil, &MisreadError{b.Number, i, b.LineOf(i), string(b.Acts[i].Action), err}
 		}
-		if a.Action != "Init" {
+		if a.Action != behaviours.Init {
 			words = append(words, Words(a))
 		}
 	}

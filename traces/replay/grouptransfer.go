@@ -264,7 +264,7 @@ func (g *group) offer(m *member) error {
 func (g *group) exchange(m *member, wanted func(*transfer.Message) bool) error {
 	x := m.pull.asked
 	if x == nil || x.To != g.lead {
-		return &notTaken{"snapshot request"}
+		return &notTaken{snapshotRequest}
 	}
 	m.pull.asked, g.transfers.reply = nil, nil
 	if err := g.deliverTransfer(x); err != nil {
@@ -278,7 +278,7 @@ func (g *group) exchange(m *member, wanted func(*transfer.Message) bool) error {
 	if y := g.transfers.reply; y != nil && y.To == m.ID && wanted(y.Transfer) {
 		return g.deliverTransfer(y)
 	}
-	return &notTaken{"snapshot response"}
+	return &notTaken{snapshotResponse}
 }
 
 // resume makes replica m start or continue its snapshot download, by having the leader announce the

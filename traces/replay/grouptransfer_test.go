@@ -35,7 +35,7 @@ func resetTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 			case observe.OfferTransfer:
 				n["offers"]++
 				offered = r
-			case "PurgeLocally":
+			case behaviours.PurgeLocally:
 				if r == offered {
 					n["purges of who offered"]++
 				}
@@ -126,14 +126,14 @@ func transfersSeen(list []*behaviours.Behaviour) map[string]int {
 				n["logs that begin later"]++
 			case observe.RefuseTransfer:
 				n["offers of what is there"]++
-			case "StageChunk":
+			case behaviours.StageChunk:
 				count("states taken from two", a.With["j"] == 2.0 && from[r] != a.With["s"])
 				from[r] = a.With["s"]
 			case observe.ProcessCrash, observe.PowerLoss:
 				count("transfers that a crash interrupts", was.Given[r].N > 0)
 			case observe.DropTransfer:
 				n["transfers given up"]++
-			case "DropOffer":
+			case behaviours.DropOffer:
 				count("offers let go", leads)
 				count("offers that end with the lead", !leads)
 			case observe.CommitInstall:

@@ -144,7 +144,7 @@ func (g *group) proposeChange(a *groupAct) error {
 			}
 		}
 	}
-	return &notTaken{"Join"}
+	return &notTaken{joinRequest}
 }
 
 // catchUpLearner sends the log up to op n to a new Raft learner, if op n is the membership change

@@ -167,7 +167,7 @@ func (x receivedSnapshot) view() stagedView {
 
 func (s *logGroupState) completeParameters(a *behaviours.Act) {
 	switch name := replicaName(a.Replica); a.Action {
-	case "Propose":
+	case behaviours.Propose:
 		set(a, "n", len(s.Log))
 		if c := s.Change; c != nil && c.N == len(s.Log) {
 			set(a, "of", c.R)
@@ -192,7 +192,7 @@ func (s *logGroupState) completeParameters(a *behaviours.Act) {
 		if sender, _ := a.With["s"].(string); !s.Older.has(sender) {
 			unset(a, "s") // the sender is the leader
 		}
-	case "StageChunk":
+	case behaviours.StageChunk:
 		unset(a, "s", "j")
 		set(a, "batches", s.Given[name].view().Batches)
 	case observe.BecomeLeader:

@@ -17,27 +17,37 @@ import (
 // that a test script must give it. The name "o" stands for a log op, such as "append 1", and "q" for
 // a client read. A script writes all other arguments as NAME=VALUE.
 var parameters = map[observe.Action]string{
-	observe.Boot: "", observe.Serve: "", observe.ProcessCrash: "", observe.PowerLoss: "keep", observe.Answer: "q", "ListOffsets": "start end", observe.Checkpoint: "", observe.Reclaim: "", observe.Compact: "n",
-	observe.Materialize: "n o", observe.PurgeBegin: "n g", observe.PurgeSwitch: "n g", observe.PurgeComplete: "g", observe.PurgeDuplicate: "n g", "Unlink": "k", "SyncDir": "k",
-	observe.Journal: "n o", "Cut": "n", observe.BeginSequence: "", "Recreate": "", observe.Filtered: "n", observe.ResetFrontier: "g", observe.UnlinkSegments: "", observe.SyncSegments: "", observe.ResetRecord: "", observe.UnlinkBookmarks: "",
-	observe.SyncBookmarks: "", observe.StepFails: "step", observe.SyncFails: "step", observe.RetryPurge: "", observe.Hold: "o", observe.Release: "",
-	"CommitElsewhere": "o", observe.StageManifest: "n", observe.RefuseTransfer: "n", "StageChunk": "", "SyncPiece": "", observe.StageState: "", observe.CommitInstall: "", observe.DropTransfer: "",
+	observe.Boot: "", observe.Serve: "", observe.ProcessCrash: "", observe.PowerLoss: "keep", observe.Answer: "q",
+	behaviours.ListOffsets: "start end", observe.Checkpoint: "", observe.Reclaim: "", observe.Compact: "n",
+	observe.Materialize: "n o", observe.PurgeBegin: "n g", observe.PurgeSwitch: "n g", observe.PurgeComplete: "g",
+	observe.PurgeDuplicate: "n g", behaviours.Unlink: "k", behaviours.SyncDir: "k",
+	observe.Journal: "n o", behaviours.Cut: "n", observe.BeginSequence: "", behaviours.Recreate: "", observe.Filtered: "n",
+	observe.ResetFrontier: "g", observe.UnlinkSegments: "", observe.SyncSegments: "", observe.ResetRecord: "",
+	observe.UnlinkBookmarks: "", observe.SyncBookmarks: "", observe.StepFails: "step", observe.SyncFails: "step",
+	observe.RetryPurge: "", observe.Hold: "o", observe.Release: "",
+	behaviours.CommitElsewhere: "o", observe.StageManifest: "n", observe.RefuseTransfer: "n", behaviours.StageChunk: "",
+	behaviours.SyncPiece: "", observe.StageState: "", observe.CommitInstall: "", observe.DropTransfer: "",
 }
 
 // groupParameters lists the required parameters of each action of a replica group.
 var groupParameters = map[observe.Action]string{
-	"RequestPurge": "g", "Reconcile": "r g", "Propose": "n o", observe.Commit: "n", observe.BecomeLeader: "r n commit", observe.Materialize: "r n",
-	observe.PurgeBegin: "r n", observe.PurgeComplete: "r n", observe.PurgeDuplicate: "r n", observe.Answer: "r q", observe.ProcessCrash: "r", observe.PowerLoss: "r", observe.Boot: "r", observe.Rejoin: "r", observe.NewIncarnation: "",
-	observe.OfferTransfer: "r n", observe.Compact: "n", observe.StageManifest: "r", observe.RefuseTransfer: "r", "StageChunk": "r batches", observe.CommitInstall: "r",
-	observe.DropTransfer: "r", "DropOffer": "r",
+	behaviours.RequestPurge: "g", behaviours.Reconcile: "r g", behaviours.Propose: "n o", observe.Commit: "n",
+	observe.BecomeLeader: "r n commit", observe.Materialize: "r n",
+	observe.PurgeBegin: "r n", observe.PurgeComplete: "r n", observe.PurgeDuplicate: "r n", observe.Answer: "r q",
+	observe.ProcessCrash: "r", observe.PowerLoss: "r", observe.Boot: "r", observe.Rejoin: "r", observe.NewIncarnation: "",
+	observe.OfferTransfer: "r n", observe.Compact: "n", observe.StageManifest: "r", observe.RefuseTransfer: "r",
+	behaviours.StageChunk: "r batches", observe.CommitInstall: "r",
+	observe.DropTransfer: "r", behaviours.DropOffer: "r",
 	// AgreedLog.
-	"ProposeAt": "r n v", "Receive": "r n", "SyncJournal": "r", "CommitBy": "n by", "LosePower": "r n", "ReplaceDisk": "r", "Stop": "r", "Return": "r", "Elect": "r by",
+	behaviours.ProposeAt: "r n v", behaviours.Receive: "r n", behaviours.SyncJournal: "r", behaviours.CommitBy: "n by",
+	behaviours.LosePower: "r n", behaviours.ReplaceDisk: "r", behaviours.Stop: "r", behaviours.Return: "r", behaviours.Elect: "r by",
 }
 
 // resetGroupParameters maps each TLA+ action of a replica group in the reset-record design to the
 // space-separated names of the arguments that a test script must give it.
 var resetGroupParameters = map[observe.Action]string{
-	"Propose": "n o", "StoreProgress": "n o", "Receive": "r n commit", observe.Commit: "n", "RequestPurge": "g", "Apply": "r n", "PurgeLocally": "r g",
+	behaviours.Propose: "n o", behaviours.StoreProgress: "n o", behaviours.Receive: "r n commit", observe.Commit: "n",
+	behaviours.RequestPurge: "g", behaviours.Apply: "r n", behaviours.PurgeLocally: "r g",
 	observe.Answer: "r q", observe.BecomeLeader: "r", observe.ProcessCrash: "s", observe.PowerLoss: "s", observe.Boot: "r",
 	observe.OfferTransfer: "r n", observe.StageManifest: "r", observe.CommitInstall: "r", observe.DropTransfer: "r",
 }
@@ -106,7 +116,7 @@ func checkSupported(a *behaviours.Act) (err error) {
 	switch o, q := operandsOf(a); {
 	case q.Kind != "":
 		_, err = q.request()
-	case o.Kind != "other" || a.Action != "Propose":
+	case o.Kind != "other" || a.Action != behaviours.Propose:
 		_, err = o.request(1)
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"purgelab/impl/observe"
+	"purgelab/traces/behaviours"
 )
 
 // This file checks the preconditions of actions, such as whether the replica is running.
@@ -38,8 +39,11 @@ func (d *driver) checkOp(n, more int) error {
 // whileDown lists the actions that are possible while the replica is down. inBoot lists those that
 // are possible in the middle of a boot that is finishing an interrupted purge.
 var (
-	whileDown = []observe.Action{observe.PowerLoss, "CommitElsewhere", observe.BeginSequence, "Recreate"}
-	inBoot    = []observe.Action{observe.UnlinkBookmarks, observe.SyncBookmarks, "Unlink", "SyncDir", observe.PurgeSwitch, observe.PurgeComplete, observe.ProcessCrash}
+	whileDown = []observe.Action{observe.PowerLoss, behaviours.CommitElsewhere, observe.BeginSequence, behaviours.Recreate}
+	inBoot    = []observe.Action{
+		observe.UnlinkBookmarks, observe.SyncBookmarks, behaviours.Unlink, behaviours.SyncDir, observe.PurgeSwitch, observe.PurgeComplete,
+		observe.ProcessCrash,
+	}
 )
 
 // checkEnabled returns an error if the action is impossible in the replica's state.
@@ -64,8 +68,8 @@ func (d *driver) checkEnabled(action observe.Action) error {
 // These lists give the TLA+ actions of a replica group that do not need a running replica. The
 // actions in ofDown require the replica to be stopped. Those in ofAny work in either state.
 var (
-	ofDown = []observe.Action{observe.Boot, observe.Rejoin, "Return"}
-	ofAny  = []observe.Action{"LosePower", "ReplaceDisk"}
+	ofDown = []observe.Action{observe.Boot, observe.Rejoin, behaviours.Return}
+	ofAny  = []observe.Action{behaviours.LosePower, behaviours.ReplaceDisk}
 )
 
 // wantsDown reports whether TLA+ action a, such as Boot, requires its replica to be stopped. For Rejoin

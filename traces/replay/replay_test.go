@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/observe"
 	"purgelab/internal/suite"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/tlc"
@@ -93,7 +94,7 @@ func TestEveryTransition(t *testing.T) {
 			if design != "ordered" {
 				skipIfShort(t)
 			}
-			taken := map[string]bool{}
+			taken := map[observe.Action]bool{}
 			for _, m := range small {
 				if m.design != design {
 					continue
@@ -109,7 +110,7 @@ func TestEveryTransition(t *testing.T) {
 						list = append(list, b)
 						acts += len(b.Acts) - 1
 						for _, a := range b.Acts[1:] {
-							taken[string(a.Action)] = true
+							taken[a.Action] = true
 						}
 						return nil
 					}))
@@ -132,7 +133,7 @@ func TestEveryTransition(t *testing.T) {
 					if strings.Contains(r.Note, "In counterexamples only.") {
 						continue // scenarios take them
 					}
-					require.True(t, taken[string(r.Action)], "%s is in the table and was never taken", r.Action)
+					require.True(t, taken[r.Action], "%s is in the table and was never taken", r.Action)
 				}
 			})
 		})

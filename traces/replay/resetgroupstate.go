@@ -136,7 +136,7 @@ func (s *resetGroupState) viewReplica(m *member, want, got *resetReplicaView) *D
 
 func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 	switch r := s.Rep[replicaName(a.Replica)]; a.Action {
-	case "Propose", "StoreProgress":
+	case behaviours.Propose, behaviours.StoreProgress:
 		if a.With["k"] == "other" {
 			set(a, "o", operation{Kind: "other"})
 		} else {
@@ -144,7 +144,7 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 		}
 		unset(a, "k")
 		set(a, "n", len(s.Log))
-	case "Receive":
+	case behaviours.Receive:
 		set(a, "n", r.Held)
 		set(a, "commit", min(s.Commit, r.Held))
 	case observe.Commit:
@@ -153,7 +153,7 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 			set(a, "first", s.First)
 		}
 		setWithout(a, s.Stale)
-	case "Apply":
+	case behaviours.Apply:
 		set(a, "n", r.Applied)
 	case observe.Answer:
 		set(a, "q", consumerPoll)

@@ -14,6 +14,7 @@ import (
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
+	"purgelab/traces/behaviours"
 )
 
 // This file takes a single replica through a snapshot transfer. The driver's leader offers the
@@ -238,7 +239,7 @@ func takeStageChunk(d *driver, a *localAct) error {
 func (d *driver) deliverChunk() error {
 	c := &d.incoming
 	if c.sender == nil || c.asked == nil || c.asked.Offer == 0 {
-		return &notTaken{"StageChunk"}
+		return &notTaken{behaviours.StageChunk}
 	}
 	q := c.asked
 	c.asked = nil

@@ -64,6 +64,6 @@ func TestOutcome(t *testing.T) {
 // When a replica stops on corruption, the driver simulates a process crash. A power loss could
 // discard the corrupt data and so hide it.
 func TestStopsAtDamage(t *testing.T) {
-	require.EqualValues(t, "ProcessCrash", endOf(&stopped{1, &corrupt.Error{}}))
-	require.EqualValues(t, "PowerLoss", endOf(&stopped{1, &replica.DiskError{}}))
+	require.EqualValues(t, observe.ProcessCrash, endOf(&stopped{1, &corrupt.Error{}}))
+	require.EqualValues(t, observe.PowerLoss, endOf(&stopped{1, &replica.DiskError{}}))
 }

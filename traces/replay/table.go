@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"purgelab/impl/observe"
+	"purgelab/traces/behaviours"
 )
 
 // This file maps each action of the specification to the driver's function and to the code
@@ -83,7 +84,7 @@ func newLogGroupState() groupState { return new(logGroupState) }
 
 // purging lists the specification's purge actions that do not exist in the design "advance", which
 // purges with an ordinary DeleteRecords op.
-var purging = map[observe.Action]bool{"RequestPurge": true, "Reconcile": true, observe.PurgeComplete: true, observe.PurgeDuplicate: true}
+var purging = map[observe.Action]bool{behaviours.RequestPurge: true, behaviours.Reconcile: true, observe.PurgeComplete: true, observe.PurgeDuplicate: true}
 
 var orderedRows = []Row{
 	{observe.Boot, "open the replica on its disk", "impl/replica: Open", "", takeBoot},
@@ -98,12 +99,12 @@ var orderedRows = []Row{
 	{observe.ProcessCrash, "crash the process", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrash},
 	{observe.PowerLoss, "power loss that keeps the first `s` batches and `b` bookmarks of the live directory, marker `m`, and all directory removals except those in `back`", "impl/vfs/crashfs: PowerLossKeeping", "The journal and old directories survive intact.", takePowerLossOrdered},
 	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "Only group models confirm leadership.", takeAnswer},
-	{"CommitElsewhere", "none", "impl/replica: consensusStage", "The op is replicated when the replica applies it.", takeCommitElsewhere},
+	{behaviours.CommitElsewhere, "none", "impl/replica: consensusStage", "The op is replicated when the replica applies it.", takeCommitElsewhere},
 	{observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "Each op has its own journal file, so a new term begins first to roll the last one. The data directory from before an install is not compacted.", takeCompact},
 	{observe.StageManifest, "offer a snapshot at op `n`", "impl/replica: offered, beginPull", "The snapshot comes from a second replica that has applied all ops up to `n`.", takeStageManifest},
 	{observe.RefuseTransfer, "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
-	{"StageChunk", "deliver the requested chunk", "impl/transfer: Pull.Take", "After a boot the offer is repeated first. The same step fsyncs the last chunk; a crash in the next action sees the disk before that fsync.", takeStageChunk},
-	{"SyncPiece", "none", "impl/storage/segment: Intake.sync", "Happens with the last chunk, or with the repeated offer after a boot.", takeSyncPiece},
+	{behaviours.StageChunk, "deliver the requested chunk", "impl/transfer: Pull.Take", "After a boot the offer is repeated first. The same step fsyncs the last chunk; a crash in the next action sees the disk before that fsync.", takeStageChunk},
+	{behaviours.SyncPiece, "none", "impl/storage/segment: Intake.sync", "Happens with the last chunk, or with the repeated offer after a boot.", takeSyncPiece},
 	{observe.StageState, "run staging steps", "impl/storage/engine/tagged: imported", "", takeStageState},
 	{observe.CommitInstall, "run staging steps and install", "impl/replica: install", "The same step reboots the replica; a power loss in the next action sees the disk before that boot.", takeCommitInstall},
 	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "The replica itself drops a transfer that the log has overtaken.", takeDropTransfer},
@@ -117,8 +118,8 @@ var inPlaceRows = slices.Concat(cleanupRows, slices.DeleteFunc(slices.Clone(orde
 var cleanupRows = []Row{
 	{observe.Boot, "open the replica; if a purge has begun, stop where its cleanup resumes", "impl/storage/engine/flat: Engine.openInPlace", "Boot finishes the purge, so the driver repeats it for each step on a copy of the disk and stops it at that step's disk call.", takeBootInPlace},
 	{observe.PurgeBegin, "replicate and apply op `n`, run purge steps", "impl/storage/engine/flat: erase.begin", "", takePurgeBegin},
-	{"Unlink", "run purge steps until subdirectory `k` is empty", "impl/storage/engine/flat: erase.clear", "", takeUnlink},
-	{"SyncDir", "run purge steps until subdirectory `k` is fsynced", "impl/storage/engine/flat: erase.clear", "The directory of the consumer groups' bookmarks is empty here, and is fsynced with the next action.", takeSyncDir},
+	{behaviours.Unlink, "run purge steps until subdirectory `k` is empty", "impl/storage/engine/flat: erase.clear", "", takeUnlink},
+	{behaviours.SyncDir, "run purge steps until subdirectory `k` is fsynced", "impl/storage/engine/flat: erase.clear", "The directory of the consumer groups' bookmarks is empty here, and is fsynced with the next action.", takeSyncDir},
 	{observe.SyncFails, "fail the fsync of subdirectory `k`; the replica must stop", "impl/storage/engine/flat: Options.fenced", "Never during a boot.", takeSyncFailsInPlace},
 	{observe.PurgeSwitch, "run purge steps", "impl/storage/engine/flat: erase.reset", "Does nothing if this process has written the checkpoint.", takePurgeSwitchInPlace},
 	{observe.PurgeComplete, "run purge steps; during a boot, let the boot finish", "impl/storage/engine/flat: erase.complete", "", takePurgeCompleteReset},
@@ -134,16 +135,16 @@ var advanceRows = []Row{
 	{observe.Materialize, "replicate op `n` if the journal lacks it, commit it, apply one op", "impl/replica: apply, materialize", "Includes the journal write, its fsync and the commit. Each segment file holds one batch.", takeMaterialize},
 	{observe.Checkpoint, "run checkpoint steps", "impl/storage/engine/tagged: Task.record", "The fsyncs before the checkpoint record are separate steps.", takeCheckpoint},
 	{observe.Reclaim, "run reclaim steps until a segment is removed", "impl/storage/engine/tagged: Reclaim", "", takeReclaimSegment},
-	{"ListOffsets", "ask for the earliest and the latest offset", "impl/replica: advanceRead", "Like Answer in ordered.", takeListOffsets},
+	{behaviours.ListOffsets, "ask for the earliest and the latest offset", "impl/replica: advanceRead", "Like Answer in ordered.", takeListOffsets},
 	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "Defined in SIMAdvance, from the contract.", takeAnswer},
 	{observe.ProcessCrash, "crash the process", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrash},
 	{observe.PowerLoss, "power loss that keeps the first `s` batches and `b` bookmarks, and all segment removals except those in `back`", "impl/vfs/crashfs: PowerLossKeeping", "The journal survives intact.", takePowerLossAdvance},
-	{"CommitElsewhere", "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
+	{behaviours.CommitElsewhere, "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
 	{observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "", takeCompact},
 	{observe.StageManifest, "offer a snapshot at op `n`", "impl/replica: offered, beginPull", "", takeStageManifest},
 	{observe.RefuseTransfer, "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
-	{"StageChunk", "deliver the requested chunk", "impl/transfer: Pull.Take", "Each chunk is a file that the same step fsyncs; a crash in the next action sees the disk before that fsync.", takeStageChunk},
-	{"SyncPiece", "none", "impl/storage/segment: Intake.sync", "", takeSyncPiece},
+	{behaviours.StageChunk, "deliver the requested chunk", "impl/transfer: Pull.Take", "Each chunk is a file that the same step fsyncs; a crash in the next action sees the disk before that fsync.", takeStageChunk},
+	{behaviours.SyncPiece, "none", "impl/storage/segment: Intake.sync", "", takeSyncPiece},
 	{observe.StageState, "run staging steps", "impl/storage/engine/tagged: imported", "", takeStageState},
 	{observe.CommitInstall, "run staging steps and install", "impl/replica: install", "", takeCommitInstall},
 	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "", takeDropTransfer},
@@ -153,7 +154,7 @@ var resetRows = []Row{
 	{observe.Boot, "open the replica; if a cleanup is pending, stop where it begins", "impl/replica: Open", "Boot finishes a pending cleanup, so the driver repeats it for each step on a copy of the disk and stops it after that step's disk call.", takeBootReset},
 	{observe.Serve, "none", "impl/replica: checkServing", "As in ordered.", takeNothing},
 	{observe.Journal, "replicate op `n` without committing it", "impl/replica: consensusStage", "Includes the write and its fsync.", takeJournal},
-	{"Cut", "none", "impl/consensus: Ready", "A new leader whose log ends at op `n` later overwrites the ops above it.", takeCut},
+	{behaviours.Cut, "none", "impl/consensus: Ready", "A new leader whose log ends at op `n` later overwrites the ops above it.", takeCut},
 	{observe.Filtered, "commit op `n`, apply one op", "impl/replica: applyFiltered", "", takeFiltered},
 	{observe.Materialize, "commit op `n`, apply one op", "impl/replica: apply, materialize", "", takeMaterializeReset},
 	{observe.Checkpoint, "run checkpoint steps", "impl/storage/engine/flat: save.record", "The fsyncs before the checkpoint record are separate steps.", takeCheckpoint},
@@ -170,25 +171,25 @@ var resetRows = []Row{
 	{observe.Hold, "tick until the replica leads, then submit `o`", "impl/replica: hold", "In counterexamples only.", takeHold},
 	{observe.Release, "none", "impl/replica: release", "Happens in the last purge step. In counterexamples only.", takeNothing},
 	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "Defined in SIMResetRecord, from the contract.", takeAnswer},
-	{"CommitElsewhere", "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
+	{behaviours.CommitElsewhere, "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
 	{observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "", takeCompact},
 	{observe.StageManifest, "offer snapshot `x`", "impl/replica: offered, beginPull", "The snapshot comes from a second replica that purged when its journal ended at the floor, then applied all ops up to the offered one.", takeStageManifest},
 	{observe.RefuseTransfer, "offer snapshot `x`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
-	{"StageChunk", "deliver the requested chunk", "impl/transfer: Pull.Take", "", takeStageChunk},
-	{"SyncPiece", "none", "impl/storage/segment: Intake.sync", "", takeSyncPiece},
+	{behaviours.StageChunk, "deliver the requested chunk", "impl/transfer: Pull.Take", "", takeStageChunk},
+	{behaviours.SyncPiece, "none", "impl/storage/segment: Intake.sync", "", takeSyncPiece},
 	{observe.StageState, "run staging steps", "impl/storage/engine/flat: imported", "", takeStageState},
 	{observe.CommitInstall, "run staging steps and install", "impl/replica: install", "", takeCommitInstall},
 	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "", takeDropTransfer},
 	{observe.ProcessCrash, "crash the process; during a boot, on the copy of the disk", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrashReset},
 	{observe.BeginSequence, "power loss that keeps nothing unsynced; boot until op numbers have restarted", "impl/replica: restartOpNumbers", "Requires the replicated policy for messages and bookmarks. In counterexamples only.", takeBeginSequence},
-	{"Recreate", "crash the process; create the next incarnation's directory and leave the old one", "impl/replica: Format", "In counterexamples only.", takeRecreate},
+	{behaviours.Recreate, "crash the process; create the next incarnation's directory and leave the old one", "impl/replica: Format", "In counterexamples only.", takeRecreate},
 	{observe.PowerLoss, "power loss that keeps what the next state shows: a prefix of each file, or a removed file", "impl/vfs/crashfs: PowerLossKeeping", "The journal and the records survive intact.", takePowerLossReset},
 }
 
 var logGroupRows = []GroupRow{
-	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before Reconcile.", func(*group, *groupAct) error { return nil }),
-	groupRow("Reconcile", "deliver the intent to the leader, which journals its proposal", "impl/replica/internal/design: Reconcile", "The leader has already proposed an intent that it knew.", takeReconcile),
-	groupRow("Propose", "submit the request to the leader, which journals it", "impl/replica: request, propose", "A leader's first, empty op already exists.", takePropose),
+	groupRow(behaviours.RequestPurge, "none", "impl/meta", "No replica learns the intent before Reconcile.", func(*group, *groupAct) error { return nil }),
+	groupRow(behaviours.Reconcile, "deliver the intent to the leader, which journals its proposal", "impl/replica/internal/design: Reconcile", "The leader has already proposed an intent that it knew.", takeReconcile),
+	groupRow(behaviours.Propose, "submit the request to the leader, which journals it", "impl/replica: request, propose", "A leader's first, empty op already exists.", takePropose),
 	groupRow(observe.Commit, "replicate exactly up to op `n` to every running replica that needs no compacted op; deliver the acknowledgements", "impl/consensus: Ready", "A leader knows the commit index only once an op of its own term commits.", takeCommit),
 	groupRow(observe.BecomeLeader, "replicate exactly the surviving log to replica `r`, then elect it", "impl/consensus: Tick; impl/replica: followRole", "", takeBecomeLeader),
 	groupRow(observe.Materialize, "commit op `n` on replica `r`, apply one op", "impl/replica: apply, materialize", "", takeGroupMaterialize),
@@ -213,20 +214,20 @@ var transferGroupRows = []GroupRow{
 	groupRow(observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "Only the leader compacts, by whole files, so the active file may still hold op `n`. The driver never replicates an op that the specification has compacted.", takeGroupCompact),
 	groupRow(observe.StageManifest, "announce the snapshot to replica `r`, deliver its request and the offer", "impl/replica: offered, beginPull", "The driver sends the raft snapshot message itself, for an op beyond the log of `r`.", takeGroupManifest),
 	groupRow(observe.RefuseTransfer, "as StageManifest, or deliver an offer that replica `s` made in an earlier incarnation", "impl/transfer: Own.Fresh; impl/replica: checkFresh, otherIncarnation", "", takeGroupRefuse),
-	groupRow("StageChunk", "deliver the requests of replica `r` and the leader's chunks: first all batches but the last, then the last", "impl/transfer: Pull.Take; impl/replica: sendChunk", "Everything except messages travels in the offer. After a boot or a leader change the offer is repeated first.", takeGroupChunk),
+	groupRow(behaviours.StageChunk, "deliver the requests of replica `r` and the leader's chunks: first all batches but the last, then the last", "impl/transfer: Pull.Take; impl/replica: sendChunk", "Everything except messages travels in the offer. After a boot or a leader change the offer is repeated first.", takeGroupChunk),
 	groupRow(observe.CommitInstall, "run staging steps, install, and notify the leader", "impl/replica: install", "Includes all durable steps and the reboot.", takeGroupInstall),
 	groupRow(observe.DropTransfer, "fail the transfer's next disk call or, if replica `r` caught up from the log, run a staging step or tick; remove the staged snapshot", "impl/replica: fetchFailed, tickFetch, removeOldDirStep", "", takeGroupDropTransfer),
-	groupRow("DropOffer", "tick until the offer expires", "impl/transfer: Sender.Tick; impl/replica: withdrawOffers", "A former leader dropped its offer when it stepped down.", takeDropOffer),
+	groupRow(behaviours.DropOffer, "tick until the offer expires", "impl/transfer: Sender.Tick; impl/replica: withdrawOffers", "A former leader dropped its offer when it stepped down.", takeDropOffer),
 }
 
 var resetGroupRows = []GroupRow{
-	groupRow("Propose", "submit the request to the leader, which journals it", "impl/replica: request, propose", "A leader's first, empty op already exists.", takeResetPropose),
-	groupRow("StoreProgress", "as Propose, with the consumer's current bookmark", "impl/replica: request, propose", "", takeResetPropose),
-	groupRow("Receive", "replicate exactly the next op to replica `r`", "impl/replica: consensusStage", "", takeReceive),
+	groupRow(behaviours.Propose, "submit the request to the leader, which journals it", "impl/replica: request, propose", "A leader's first, empty op already exists.", takeResetPropose),
+	groupRow(behaviours.StoreProgress, "as Propose, with the consumer's current bookmark", "impl/replica: request, propose", "", takeResetPropose),
+	groupRow(behaviours.Receive, "replicate exactly the next op to replica `r`", "impl/replica: consensusStage", "", takeReceive),
 	groupRow(observe.Commit, "deliver acknowledgements from the replicas that have the op", "impl/consensus: Ready", "A leader knows the commit index only once an op of its own term commits.", takeResetCommit),
-	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before its PurgeLocally.", func(*group, *groupAct) error { return nil }),
-	groupRow("Apply", "commit the op on replica `r`, apply one op", "impl/replica: apply, applyFiltered", "", takeApply),
-	groupRow("PurgeLocally", "deliver the intent to replica `r`, run the whole purge", "impl/storage/engine/flat: wipe", "", takePurgeLocally),
+	groupRow(behaviours.RequestPurge, "none", "impl/meta", "No replica learns the intent before its PurgeLocally.", func(*group, *groupAct) error { return nil }),
+	groupRow(behaviours.Apply, "commit the op on replica `r`, apply one op", "impl/replica: apply, applyFiltered", "", takeApply),
+	groupRow(behaviours.PurgeLocally, "deliver the intent to replica `r`, run the whole purge", "impl/storage/engine/flat: wipe", "", takePurgeLocally),
 	groupRow(observe.Answer, "poll from the bookmark without confirming leadership", "impl/replica: advanceRead", "", takeResetAnswer),
 	groupRow(observe.BecomeLeader, "elect replica `r`", "impl/consensus: Tick; impl/replica: followRole", "", func(g *group, a *groupAct) error { return g.elect(a.Replica) }),
 	groupRow(observe.ProcessCrash, "crash the processes of the replicas in `s`", "impl/vfs/crashfs: ProcessCrash", "", takeResetCrash),
@@ -242,15 +243,15 @@ var transferResetRows = []GroupRow{
 }
 
 var agreedRows = []GroupRow{
-	groupRow("ProposeAt", "submit a request with durability `v`; the leader writes it", "impl/replica: request, propose, consensusStage", "A leader's first, empty op already exists.", takeProposeAt),
-	groupRow("Receive", "replicate the next op to replica `r`, which writes it", "impl/replica: consensusStage", "A replica that does not know the term learns and fsyncs it first.", takeReceiveOne),
-	groupRow("SyncJournal", "run the consensus step that fsyncs, or tell replica `r` of a later term", "impl/replica: consensusStage", "Does nothing if a vote, a new term or a boot already synced everything.", takeSyncJournal),
-	groupRow("CommitBy", "deliver acknowledgements of op `n` from the replicas in `by`", "impl/consensus: Ready", "A rebooted replica acknowledges again; if it lost the op, its earlier acknowledgement arrives late. A leader knows the commit index only once an op of its own term commits.", takeCommitBy),
-	groupRow("LosePower", "power loss on replica `r` that keeps the first `n` journaled ops; reboot it", "impl/vfs/crashfs: PowerLossKeeping; impl/replica: openNewMember", "", takeLosePower),
-	groupRow("ReplaceDisk", "replace the disk of replica `r` and open it", "impl/replica: Open, openNewMember", "", takeReplaceDisk),
-	groupRow("Stop", "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeStop),
-	groupRow("Return", "open replica `r` on its disk", "impl/replica: Open", "", takeReturn),
+	groupRow(behaviours.ProposeAt, "submit a request with durability `v`; the leader writes it", "impl/replica: request, propose, consensusStage", "A leader's first, empty op already exists.", takeProposeAt),
+	groupRow(behaviours.Receive, "replicate the next op to replica `r`, which writes it", "impl/replica: consensusStage", "A replica that does not know the term learns and fsyncs it first.", takeReceiveOne),
+	groupRow(behaviours.SyncJournal, "run the consensus step that fsyncs, or tell replica `r` of a later term", "impl/replica: consensusStage", "Does nothing if a vote, a new term or a boot already synced everything.", takeSyncJournal),
+	groupRow(behaviours.CommitBy, "deliver acknowledgements of op `n` from the replicas in `by`", "impl/consensus: Ready", "A rebooted replica acknowledges again; if it lost the op, its earlier acknowledgement arrives late. A leader knows the commit index only once an op of its own term commits.", takeCommitBy),
+	groupRow(behaviours.LosePower, "power loss on replica `r` that keeps the first `n` journaled ops; reboot it", "impl/vfs/crashfs: PowerLossKeeping; impl/replica: openNewMember", "", takeLosePower),
+	groupRow(behaviours.ReplaceDisk, "replace the disk of replica `r` and open it", "impl/replica: Open, openNewMember", "", takeReplaceDisk),
+	groupRow(behaviours.Stop, "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeStop),
+	groupRow(behaviours.Return, "open replica `r` on its disk", "impl/replica: Open", "", takeReturn),
 	groupRow(observe.Rejoin, "deliver all messages and tick, without elections, until replica `r` is a voter", "impl/replica: joinGroup, admitMember", "AgreedLog does not model the three membership ops that readmit it.", takeAdmission),
-	groupRow("Elect", "elect replica `r` with the votes of `by`", "impl/consensus: Tick; impl/replica: followRole", "The previous leader steps down.", takeElect),
+	groupRow(behaviours.Elect, "elect replica `r` with the votes of `by`", "impl/consensus: Tick; impl/replica: followRole", "The previous leader steps down.", takeElect),
 	groupRow(observe.NewIncarnation, "seal all replicas and let them copy the log that the metadata plane chose", "impl/meta: begin; impl/replica: seal, openCopying", "In counterexamples the replicas in `without` stay down; at the next NewIncarnation they report their logs and follow the plane's new choice.", takeNewIncarnation),
 }

@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/traces"
+	"purgelab/traces/behaviours"
 	"purgelab/traces/tlc"
 )
 
@@ -101,7 +102,7 @@ func countModel(r *tlc.Result) counts {
 		taken[observe.Action(s.Action)]++
 	}
 	// The module ResetRecordGroup calls this action PurgeLocally.
-	taken[traces.PurgeComplete] += taken["PurgeLocally"]
+	taken[traces.PurgeComplete] += taken[behaviours.PurgeLocally]
 	var c counts
 	for t, topic := range topics {
 		c[t] = taken[topic.action]

@@ -154,7 +154,7 @@ func (d *driven) take(a *behaviours.Act) string {
 	case err != nil:
 	case a.Action == observe.BeginSequence:
 		err = d.restartOpNumbers()
-	case a.Action == "Recreate":
+	case a.Action == behaviours.Recreate:
 		d.part++
 	}
 	d.inspect()
@@ -247,7 +247,7 @@ func (d *driven) settle() string {
 func (r *Result) sequences() int {
 	n := 1
 	for _, x := range r.Scenario.Steps {
-		if x.act != nil && (x.act.Action == observe.BeginSequence || x.act.Action == "Recreate") {
+		if x.act != nil && (x.act.Action == observe.BeginSequence || x.act.Action == behaviours.Recreate) {
 			n++
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/replica"
+	"purgelab/traces/behaviours"
 	"purgelab/traces/replay"
 )
 
@@ -68,7 +69,7 @@ func (c *choices) actions(design string, group bool) string {
 				b.WriteString(" s=" + c.word("r1", "r2,r3", "r9", "x"))
 			case "o":
 				last = " " + c.word("append 1", "append 2", "append 0", "append 1 c1", "store k1 0 0", "store k1 3 -1", "store k1 0 0 bare", "commit k1 1", "delete k1", "advance -1", "advance 1", "purge 1")
-				if name == "Propose" && c.of(4) == 0 {
+				if name == behaviours.Propose && c.of(4) == 0 {
 					last = " other"
 				}
 			case "q":

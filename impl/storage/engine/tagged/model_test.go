@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/storage/purge"
 	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
@@ -257,7 +258,7 @@ func (v *driver) between() error {
 			return err
 		}
 		if done {
-			require.EqualValues(v.t, "Checkpoint", did)
+			require.Equal(v.t, observe.Checkpoint, did)
 			v.durable, v.task = v.task.(*Task).cp.Applied, nil
 		}
 	}

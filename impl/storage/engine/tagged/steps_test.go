@@ -1,6 +1,7 @@
 package tagged
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -52,10 +53,7 @@ func TestSteps(t *testing.T) {
 					var did observe.Action
 					var err error
 					done, did, err = task.Step()
-					if did == "" {
-						did = "step"
-					}
-					fmt.Fprintf(&out, "%s:\n", did)
+					fmt.Fprintf(&out, "%s:\n", cmp.Or(string(did), "step"))
 					flush("  ")
 					if err != nil {
 						d.Arm(nil)
