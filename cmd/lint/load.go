@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -120,6 +121,23 @@ func (m *module) check(p *listed, files []*ast.File) (*types.Info, error) {
 		return nil, fmt.Errorf("package %s: %w", p.ImportPath, err)
 	}
 	return info, nil
+}
+
+// checkPartly type-checks files that may include tests. There is no export data for the modules that
+// only tests import, so it ignores errors, and leaves the expressions that depend on them without a type.
+func (m *module) checkPartly(path string, files []*ast.File) *types.Info {
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
+	conf := types.Config{Importer: m.importer, FakeImportC: true, Error: func(error) {}}
+	_, _ = conf.Check(path, m.fset, files, info)
+	return info
+}
+
+// reaches reports whether p is the package at path, or whether p or its tests depend on it.
+func (m *module) reaches(p *listed, path string) bool {
+	return slices.ContainsFunc(slices.Concat([]string{p.ImportPath}, p.TestImports, p.XTestImports), func(from string) bool {
+		q := m.byPath[from]
+		return from == path || q != nil && slices.Contains(q.Deps, path)
+	})
 }
 
 // at returns a finding at a source position.

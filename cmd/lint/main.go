@@ -1,5 +1,5 @@
 // Command lint checks the rules of ARCHITECTURE.md: allowed imports, determinism, outputs, conditions,
-// the top-level entries, and the length and contents of files.
+// the names of actions, the top-level entries, and the length and contents of files.
 //
 //	go run ./cmd/lint            # lint the module of the working directory
 //
@@ -63,7 +63,7 @@ func lint(root string) ([]finding, error) {
 	for _, p := range m.packages {
 		found = append(found, checkArrows(m, p)...)
 		found = append(found, checkSeed(m, p)...)
-		for _, check := range []func(*module, *listed) ([]finding, error){checkSuites, checkSelfCheckImports, checkOutputs, checkConditions, checkPackage} {
+		for _, check := range []func(*module, *listed) ([]finding, error){checkSuites, checkSelfCheckImports, checkOutputs, checkConditions, checkActions, checkPackage} {
 			more, err := check(m, p)
 			if err != nil {
 				return nil, err
