@@ -203,7 +203,8 @@ func (m *Machine) join() {
 	if !m.Joining() {
 		return
 	}
-	if m.joinLater--; m.joinLater > 0 {
+	m.joinLater--
+	if m.joinLater > 0 {
 		return
 	}
 	m.joinLater = consensus.JoinPause(m.asked)

@@ -30,7 +30,8 @@ func (c *cluster) logBytes(id int) (base, all int64) {
 				require.NoError(c.t, err)
 				n, err := f.Size()
 				require.NoError(c.t, err)
-				if all += n; strings.Contains(path, "base-log") {
+				all += n
+				if strings.Contains(path, "base-log") {
 					base += n
 				}
 			}

@@ -183,7 +183,8 @@ func TestCrashAtEveryCallOfACopy(t *testing.T) {
 				require.Equal(t, 1, c.begin())
 				left, label, hit := nth, "", false
 				c.disks[victim-1].Arm(func(l vfs.Label, _ string) crashfs.Action {
-					if left--; left == 0 {
+					left--
+					if left == 0 {
 						label, hit = string(l), true
 						return crashfs.CrashBefore
 					}

@@ -59,7 +59,8 @@ func TestRottenPartOfABase(t *testing.T) {
 				left := nth
 				hit = false
 				c.disks[id-1].Arm(func(vfs.Label, string) crashfs.Action {
-					if left--; left == 0 {
+					left--
+					if left == 0 {
 						hit = true
 						return crashfs.CrashBefore
 					}

@@ -53,13 +53,15 @@ func TestRestartAtEveryOpOfTheBase(t *testing.T) {
 // that were not known to be committed. If compacted is true, the base starts from a snapshot.
 func inheritTwoLogs(t *testing.T, change func(*Config), compacted bool) (c *cluster, source int) {
 	c = newClusterOf(t, 3, func(cfg *Config) {
-		if change(cfg); compacted {
+		change(cfg)
+		if compacted {
 			cfg.Compact, cfg.JournalBytes = Compaction{Ops: 1}, 128
 		}
 	})
 	for i := range op.Generation(2) {
 		c.elect()
-		if c.append("early"); compacted && i == 0 {
+		c.append("early")
+		if compacted && i == 0 {
 			for id, r := range c.replicas {
 				c.checkpointAt(id+1, r.member().ops.applied)
 			}

@@ -104,7 +104,8 @@ func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 				var label vfs.Label
 				c.crash(id, false)
 				c.disks[id-1].Arm(func(l vfs.Label, _ string) crashfs.Action {
-					if left--; left == 0 {
+					left--
+					if left == 0 {
 						label, hit = l, true
 						return crashfs.CrashBefore
 					}
@@ -147,7 +148,8 @@ func TestWholeBaseAfterAPartialSnapshot(t *testing.T) {
 				left := nth
 				require.NoError(t, c.boot(late))
 				c.disks[late-1].Arm(func(vfs.Label, string) crashfs.Action {
-					if left--; left == 0 {
+					left--
+					if left == 0 {
 						return crashfs.CrashBefore
 					}
 					return crashfs.Continue

@@ -61,7 +61,8 @@ func decodeCommand(n op.Number, data []byte) (*command, error) {
 	d := codec.NewReader(data)
 	d.Array(5)
 	c.Origin, c.Number, c.Time, c.Hint = d.Uint(), d.Uint(), op.Timestamp(d.Int()), op.Offset(d.Int())
-	if d.Request(&c.Request); d.Done() {
+	d.Request(&c.Request)
+	if d.Done() {
 		return c, nil
 	}
 	*c = command{}

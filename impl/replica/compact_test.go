@@ -133,7 +133,8 @@ func TestCrashAtEveryCallOfCompaction(t *testing.T) {
 			left, hit, compaction := nth, false, false
 			var label vfs.Label
 			c.disks[0].Arm(func(l vfs.Label, _ string) crashfs.Action {
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					label, hit = l, true
 					return crashfs.CrashBefore
 				}

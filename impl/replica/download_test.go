@@ -237,7 +237,8 @@ func TestDiskErrorEndsDownload(t *testing.T) {
 				failed, installedBefore = e, x.installed()
 				x.disk.LogCalls(true)
 			}
-			switch x.finish(); {
+			x.finish()
+			switch {
 			case failed == nil:
 				require.True(t, x.installed())
 				return
@@ -274,7 +275,8 @@ func TestDownloadResumes(t *testing.T) {
 			for range 1 + 3*rounds {
 				x.deliver(x.answers()...)
 			}
-			if x.member().download.abandon(); restart {
+			x.member().download.abandon()
+			if restart {
 				x.reopen()
 			}
 			x.member().download.request(uint64(d.from), true)

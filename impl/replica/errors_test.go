@@ -131,7 +131,8 @@ func TestFailedSyncOfADirectoryStops(t *testing.T) {
 			for i := 0; i < 12 && c.replicas[0] != nil; i++ {
 				if i == 6 {
 					token := c.ask(&op.Request{Kind: op.Purge, Intent: 1})
-					if c.settle(); c.replicas[0] != nil {
+					c.settle()
+					if c.replicas[0] != nil {
 						require.Equal(t, op.OK, c.answers[token].Code)
 						acked, gen = nil, 1
 					}
@@ -139,7 +140,8 @@ func TestFailedSyncOfADirectoryStops(t *testing.T) {
 				}
 				payload := fmt.Sprint(i)
 				token := c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(payload)}})
-				if c.settle(); c.answers[token].Code == op.OK && c.replicas[0] != nil {
+				c.settle()
+				if c.answers[token].Code == op.OK && c.replicas[0] != nil {
 					acked = append(acked, payload)
 				}
 			}

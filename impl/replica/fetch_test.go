@@ -173,7 +173,8 @@ func TestRejoinsByTransfer(t *testing.T) {
 func (c *cluster) crashesAt(id, nth int) *vfs.Label {
 	hit := new(vfs.Label)
 	c.disks[id-1].Arm(func(l vfs.Label, _ string) crashfs.Action {
-		if nth--; nth == 0 {
+		nth--
+		if nth == 0 {
 			*hit = l
 			return crashfs.CrashBefore
 		}

@@ -160,7 +160,8 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 			action = crashfs.CrashAfter
 		}
 		disk.Arm(func(label vfs.Label, _ string) crashfs.Action {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				at = label
 				return action
 			}
@@ -299,7 +300,8 @@ func TestInstallCrashPoints(t *testing.T) {
 							if z.after && k+1 < len(again.calls) {
 								continue
 							}
-							if n++; n%*every != 0 {
+							n++
+							if n%*every != 0 {
 								continue
 							}
 							z.nth = k + 1

@@ -22,7 +22,8 @@ var allReplicated = Policy{Messages: Replicated, Bookmarks: Replicated}
 // reach advances ticks until ok returns true.
 func (c *cluster) reach(what string, ok func() bool) {
 	for range 3000 {
-		if c.settle(); ok() {
+		c.settle()
+		if ok() {
 			return
 		}
 		c.now += 10
@@ -116,7 +117,8 @@ func TestCrashAtEveryCallOfARejoin(t *testing.T) {
 			c.crash(id, true)
 			left, label, hit := nth, "", false
 			c.disks[id-1].Arm(func(l vfs.Label, _ string) crashfs.Action {
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					label, hit = string(l), true
 					return crashfs.CrashBefore
 				}

@@ -20,7 +20,8 @@ type failingList struct {
 
 // List lists dir, except that the nth call fails with vfs.ErrFailed.
 func (f *failingList) List(dir string) ([]string, error) {
-	if f.left--; f.left == 0 {
+	f.left--
+	if f.left == 0 {
 		return nil, vfs.ErrFailed
 	}
 	return f.FS.List(dir)

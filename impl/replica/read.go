@@ -121,7 +121,8 @@ func (q *reads) roundDone(ctx uint64, index op.Number) {
 func (q *reads) tick() {
 	for i := 0; i < len(q.rounds); i++ {
 		round := &q.rounds[i]
-		if round.age++; round.age >= readRetryTicks {
+		round.age++
+		if round.age >= readRetryTicks {
 			q.fresh = append(q.fresh, round.reads...)
 			q.rounds = slices.Delete(q.rounds, i, i+1)
 			i--

@@ -85,7 +85,8 @@ func newDonor(t *testing.T, p purpose, s *memstore.Store, messages ...string) *d
 		d.setAside(d.from%3 + 1)
 		c.step(d.from, Input{Work: true})
 		c.settle()
-		if c.pass(2); p != copyBaseLate {
+		c.pass(2)
+		if p != copyBaseLate {
 			return d
 		}
 		c.elect()

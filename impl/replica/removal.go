@@ -86,7 +86,7 @@ func (u *upkeep) notePurge(checkpointed bool) {
 	u.noteDeletion()
 }
 
-// findObsolete updates u.removal.obsolete, the op up to which the journal holds no message that is
+// findObsolete updates removal.obsolete, the op up to which the journal holds no message that is
 // still readable.
 func (u *upkeep) findObsolete() {
 	if !u.cfg.dropsObsolete() {

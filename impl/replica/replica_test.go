@@ -61,7 +61,8 @@ func TestCrashAtEveryCallOfAPurge(t *testing.T) {
 				require.Equal(t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, At: op.Position{Incarnation: 1}}).Code)
 				left, label := nth, ""
 				c.disks[0].Arm(func(l vfs.Label, _ string) crashfs.Action {
-					if left--; left == 0 {
+					left--
+					if left == 0 {
 						label = string(l)
 						return action
 					}

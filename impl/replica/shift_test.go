@@ -199,7 +199,8 @@ func (s *schedule) tick() {
 		case k == 4 && len(s.calls) > 0:
 			x := s.calls[0]
 			s.calls = s.calls[1:]
-			if x.call.Run(s.t.Context()); slices.Contains(s.replicas, x.of) {
+			x.call.Run(s.t.Context())
+			if slices.Contains(s.replicas, x.of) {
 				s.input(x.of.cfg.ID, Input{Call: x.call})
 			}
 		case s.replicas[id-1].mode.hasWork():

@@ -189,7 +189,8 @@ func TestVolatileStoreIsRebuiltFromTheJournal(t *testing.T) {
 	c.append("b", "c")
 	c.deleteBelow(2)
 	for _, lost := range []bool{false, true, true} {
-		if c.pass(30); lost {
+		c.pass(30)
+		if lost {
 			s.Restore(&memstore.Store{})
 		}
 		c.crashAndRecover(1)

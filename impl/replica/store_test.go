@@ -305,7 +305,8 @@ func TestTransferBetweenEngines(t *testing.T) {
 		c.elect()
 		c.purge(1)
 		for i := range 40 {
-			if c.append(fmt.Sprint(i), "x", "y"); i == 20 {
+			c.append(fmt.Sprint(i), "x", "y")
+			if i == 20 {
 				c.crashAndRecover(1) // a store must then measure the older pieces
 				c.crashAndRecover(2)
 				c.elect()

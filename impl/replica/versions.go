@@ -81,7 +81,8 @@ func checkHead(fs vfs.FS, file string, head []byte) error {
 		return err
 	case len(head) == headBytes: // a bookmark file of engine/flat, if its checksum matches
 		stored := binary.LittleEndian.Uint32(head[28:])
-		if clear(head[28:32]); framed.Sum(head) == stored {
+		clear(head[28:32])
+		if framed.Sum(head) == stored {
 			return framed.OtherVersion(file, "bookmark file", head, magic("PLK2"))
 		}
 	}

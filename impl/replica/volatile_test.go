@@ -128,7 +128,8 @@ func crashesAnew(t *testing.T, compact Compaction, power bool, after crashfs.Act
 	c.crash(1, true)
 	left, hit := nth, ""
 	c.disks[0].Arm(func(l vfs.Label, path string) crashfs.Action {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			hit = string(l) + " " + path
 			return after
 		}

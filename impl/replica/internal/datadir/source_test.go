@@ -140,7 +140,8 @@ func TestKeptSnapshotOfALaterIncarnation(t *testing.T) {
 		d.Member.Kept = Root
 		s, err := d.OpenKept(l.spans())
 		require.NoError(t, err)
-		if require.Equal(t, usable, s != nil); usable {
+		require.Equal(t, usable, s != nil)
+		if usable {
 			require.Equal(t, []any{checkpoint, uint64(checkpoint)}, []any{s.Snapshot.Point().Applied, s.Term})
 		}
 	}
