@@ -14,6 +14,8 @@ import (
 // leader fails first, the member with the longest log may campaign among the old voters, or not at all, and refuse its
 // vote to everyone who knows the new ones. The messages of an election therefore carry the sender's commit index in the
 // field Commit, and that entry's term in RejectHint. Raft and earlier releases ignore both fields there.
+//
+// spec/CommitHint.tla specifies the rule.
 
 func isElection(t raftpb.MessageType) bool {
 	return t == raftpb.MsgPreVote || t == raftpb.MsgPreVoteResp || t == raftpb.MsgVote || t == raftpb.MsgVoteResp
@@ -38,6 +40,7 @@ func (n *Node) learnCommit(m *raftpb.Message) {
 		return
 	}
 	// Raft commits after an empty append if its log has that entry. The reply goes to this member, which ignores it.
+	// A candidate becomes a follower even if the entry has another term.
 	_ = n.raw.Step(&raftpb.Message{
 		Type: raftpb.MsgApp.Enum(), From: &n.id, To: &n.id, Term: new(n.term), Index: m.Commit, LogTerm: m.RejectHint, Commit: m.Commit,
 	})

@@ -72,6 +72,10 @@ var promises = map[string]string{
 	"OnlyRemovedDiscarded":    "A replica discards only messages below a committed removal.",
 	"RemovalFreesDisk":        "Once a committed removal leaves messages that fit, every replica catches up and frees the others.",
 
+	"CommitsAgree":     "No two members commit different ops at the same number.",
+	"MajorityCanElect": "A live majority can elect a leader without the other members.",
+	"OneLeaderPerTerm": "No two members win the same term.",
+
 	"MarkersExpire":    "In the end, the cleaner removes every tombstone and marker that precedes the open transactions.",
 	"NoAbortedRead":    "No replica serves an aborted value as committed.",
 	"NoHiddenCommit":   "No replica takes a committed value for an aborted one.",

@@ -80,7 +80,8 @@ func TestRoundTrips(t *testing.T) {
 	var rows []string
 	for _, m := range all {
 		// Scenarios have no full disks; the sweep's rushes test the rules of SpaceGroup on the replica.
-		if m.Defect == "" && !needsNoDefect(m.Name) || m.Module == "MCSpaceGroup.tla" {
+		// Nor do they deliver single messages of an election; package consensus tests the witnesses of CommitHint.
+		if m.Defect == "" && !needsNoDefect(m.Name) || m.Module == "MCSpaceGroup.tla" || m.Module == "MCCommitHint.tla" {
 			continue
 		}
 		s := files[m.Name]

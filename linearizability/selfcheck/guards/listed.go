@@ -13,6 +13,7 @@ const (
 // the reason. An entry names the module, the definition, and a prefix of the mutated condition's text.
 var listed = []struct{ module, name, text, why string }{
 	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
+	{"CommitHint", "Replicate", "IsPrefix(Committed(m), ops)", "it matters only with three terms; commit-hint-terms then violates CommitsAgree, but exceeds the time limit"},
 	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},
 	{"Space", "Durable", "m <= ckpt.applied", "dropping it only weakens the properties, and no mutant relies on a message that is not checkpointed"},
 	{"SpaceGroup", "Install", "Serves(p)", "without it, an install reaches no further state, because it could have preceded the stop"},

@@ -20,6 +20,7 @@ var designProperties = map[string]string{
 	"DeleteRecords": "Safety Inv AlwaysForward",
 	"Space":         "TypeOK OnlyRemovedDiscarded NoHiddenFresh IntactLogIsWhole PollsHaveResults TakesOpsWithoutMessages KeepsAcknowledged RemovalOutlastsCut RemovalFreesDisk",
 	"SpaceGroup":    "TypeOK LeaderHasCommitted MajorityHasCommitted RemovalIsApplied",
+	"CommitHint":    "TypeOK OneLeaderPerTerm CommitsAgree LeaderHasCommitted MajorityCanElect",
 	"Compaction":    "TypeOK NoResurrectedKey NoLostKey NoAbortedRead NoHiddenCommit NoStuckReader MarkersExpire",
 	"AckedRemovals": "AckedRemovalStays",
 	"MCKeepLast":    "NoResurrectedMessage NoFreshLoss",
