@@ -21,26 +21,19 @@
 // and Advance. Only one fsync is outstanding, and the entries that arrive meanwhile share the
 // next.
 //
-// # Differences from raft's defaults
+// # Changes to Raft
 //
-//   - Elections: raft's election timer is not seeded, so raft is ticked only while it leads. A
-//     seeded timer here decides when to campaign, and when to forget the leader (after the
-//     minimum timeout; until then a follower refuses votes, as CheckQuorum requires). The timer
-//     is reset only by a message from the current leader, a granted vote or a campaign, so stale
-//     messages and refused candidates cannot delay an election.
-//     The messages of an election also carry the commit index; see commithint.go.
-//     A voter does not defend entries that are known to be uncommitted; see giveway.go.
-//   - Startup: the commit index is max(saved, applied). If the log ends below it, or the saved
-//     term is below that of the last entry, acknowledged data was lost, and New returns
-//     ErrSuspect.
-//   - Reads: the read index is at least the first entry of the leader's term. That includes a
-//     group of one, where raft would return whatever commit index survived a restart.
-//   - An acknowledgement of op 0 is dropped; see acksNothing.
-//   - Proposals are never forwarded. An error from Propose means that the proposal will never
-//     take effect.
-//   - A snapshot message is only an offer, and raft never restores it; see Offered.
-//   - Proposals, reads, local messages and messages of non-members are refused if they arrive
-//     from the network.
+// This package and the replica change Raft's rules for votes and commits, forge some of its
+// messages, and give some fields a second meaning. docs/raft.md lists every change, with its
+// encoding and its model. Add a new one there.
+//
+// # What the caller can rely on
+//
+// Proposals are never forwarded. An error from Propose means that the proposal will never take
+// effect.
+//
+// At startup, the commit index is max(saved, applied). If the log ends below it, or the saved term
+// is below that of the last entry, acknowledged data was lost, and New returns ErrSuspect.
 //
 // A membership change takes effect when its batch is advanced. The commit index that covers it is
 // durable by then, so a member never forgets a change that it has acted on.

@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"encoding/json"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -171,7 +172,7 @@ func TestManualNamesModels(t *testing.T) {
 	name := regexp.MustCompile("`((?:in-place|keep|mutant|witness|limit)-[a-z-]+)`")
 	page := func(name string) string { return readFile(t, filepath.Join(specDir, "..", "docs", name)) }
 	findings := page("findings/iggy-3793.md")
-	for _, match := range name.FindAllStringSubmatch(findings+page("findings/iggy-4130.md")+page("findings/rules.md")+page("verify.md"), -1) {
+	for _, match := range name.FindAllStringSubmatch(findings+page("findings/iggy-4130.md")+page("findings/rules.md")+page("verify.md")+page("raft.md"), -1) {
 		_, err := Select(list, "full", match[1:])
 		require.NoError(t, err)
 	}
@@ -185,6 +186,34 @@ func TestManualNamesModels(t *testing.T) {
 				chosen, _ := Select(list, "full", match[1:])
 				return chosen[0].Expect == ExpectPass
 			}), rule)
+		}
+	}
+}
+
+// Every operator and test that docs/raft.md credits with a change to Raft exists.
+func TestChangesToRaftNameTheirChecks(t *testing.T) {
+	root := filepath.Dir(specDir)
+	page := readFile(t, filepath.Join(root, "docs", "raft.md"))
+	operators := regexp.MustCompile("`(\\w+)!(\\w+)`").FindAllStringSubmatch(page, -1)
+	require.NotEmpty(t, operators)
+	for _, match := range operators {
+		module := readFile(t, filepath.Join(specDir, match[1]+".tla"))
+		require.True(t, regexp.MustCompile(`(?m)^`+match[2]+`\b.*==`).MatchString(module), "%s does not exist", match[0])
+	}
+
+	var code strings.Builder
+	require.NoError(t, filepath.WalkDir(filepath.Join(root, "impl"), func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, "_test.go") {
+			code.WriteString(readFile(t, path))
+		}
+		return err
+	}))
+	tests := regexp.MustCompile("`(Test\\w+)(?:/([\\w-]+))?`").FindAllStringSubmatch(page, -1)
+	require.NotEmpty(t, tests)
+	for _, match := range tests {
+		require.True(t, strings.Contains(code.String(), "func "+match[1]+"("), "%s does not exist", match[0])
+		if script := match[2]; script != "" {
+			require.FileExists(t, filepath.Join(root, "impl", "consensus", "testdata", script+".txt"))
 		}
 	}
 }
