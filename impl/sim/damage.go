@@ -10,8 +10,8 @@ import (
 
 // A machine's log must count towards a new incarnation unless its disk gives a reason against that. Only these do:
 //
-//	scar     The partition's directories hold a file whose bytes a fault has changed. A file that the replica
-//	         has since removed or replaced is no reason.
+//	scar     The partition's directories hold a file whose bytes a fault has changed, or a directory from which it
+//	         has removed one. What the replica has since removed or replaced is no reason.
 //	lost     A fault has removed files of the member that wrote the log.
 //	misled   The replica has acted on something wrong, and has not run as a voter since: it has booted beside a scar,
 //	         has gone on after a wrong read, or was told of damage for which the disk has no flag.
@@ -44,9 +44,9 @@ func (m *machine) misread(file string) {
 	}
 }
 
-// owns reports whether a file is in the directory of one of the replica's incarnations.
+// owns reports whether a file is the directory of one of the replica's incarnations, or lies in it.
 func (e *evidence) owns(file string) bool {
-	return slices.ContainsFunc(e.ledgers, func(l ledger) bool { return strings.HasPrefix(file, l.dir()+"/") })
+	return slices.ContainsFunc(e.ledgers, func(l ledger) bool { return strings.HasPrefix(file+"/", l.dir()+"/") })
 }
 
 // loseData records that a fault has removed files of the replica's current member.

@@ -12,14 +12,14 @@ import (
 	"purgelab/model/op"
 )
 
-// The faults of corruption.go ask the replica which bytes it can defend. This one does not: it flips any bit of any
-// file, on a machine whose files are at rest. No write can then be torn, so the replica must repair the damage, refuse to
-// run, or not need the byte.
+// The faults of corruption.go ask the replica which bytes it can defend. This one does not: it damages any file of a
+// machine whose files are at rest; see filedamage.go. No write can then be torn, so the replica must repair the
+// damage, refuse to run, or not need what is lost.
 
 // restTicks is how long a machine's logs must have been unchanged to count as at rest: one second.
 const restTicks = int(Second / Tick)
 
-// RotAfterShutdown stops a machine in order for down microseconds, and flips a bit in one of its files. It returns the
+// RotAfterShutdown stops a machine in order for down microseconds, and damages one of its files. It returns the
 // location, or "" if the fault is not allowed now.
 func (f *Faults) RotAfterShutdown(id int, r *rand.Rand, down int64) string {
 	m := &f.machines[id]
@@ -39,7 +39,7 @@ func (f *Faults) RotAfterShutdown(id int, r *rand.Rand, down int64) string {
 }
 
 // RotWhenIdle waits until no log of a machine has changed for a second. It then crashes the machine for down
-// microseconds, flips a bit in one of its files, and calls hit. The returned function cancels the fault.
+// microseconds, damages one of its files, and calls hit. The returned function cancels the fault.
 func (f *Faults) RotWhenIdle(id int, r *rand.Rand, power bool, down int64, hit func()) (cancel func()) {
 	m, cancelled := &f.machines[id], false
 	var logs string
@@ -96,7 +96,7 @@ func (f *Faults) drawOwner(m *machine, r *rand.Rand) (op.Partition, bool) {
 	return op.Partition(h), h != noShard && m.members[h].Replica != nil && f.mayCorrupt(m, h)
 }
 
-// rotAnyFile flips a bit in a file of the given replica, and returns its location or "". It prefers the newest log of
+// rotAnyFile damages a file of the given replica, and returns what it did, or "". It prefers the newest log of
 // each directory, and the end of a file, because recovery treats those specially.
 func (f *Faults) rotAnyFile(m *machine, of op.Partition, r *rand.Rand) string {
 	dir := metaDir
@@ -117,19 +117,18 @@ func (f *Faults) rotAnyFile(m *machine, of op.Partition, r *rand.Rand) string {
 			newest = append(slices.DeleteFunc(newest, func(y site) bool { return path.Dir(y.file) == path.Dir(file) }), x)
 		}
 	})
-	if len(newest) > 0 && r.IntN(3) > 0 {
+	if len(newest) > 0 && r.IntN(2) > 0 {
 		files = newest
 	}
-	if len(files) == 0 {
-		return ""
+	damage := fileDamages[r.IntN(len(fileDamages))]
+	for _, i := range r.Perm(len(files)) { // few files have an older version
+		x := files[i]
+		x.at -= 1 + r.Int64N(min(x.at, 16<<r.IntN(10)))
+		if what := damage(m, x, r); what != "" {
+			m.rotten, m.rottenAt, m.of = true, f.now, of
+			f.Effects.Rotten++
+			return what
+		}
 	}
-	x := files[r.IntN(len(files))]
-	x.at -= 1 + r.Int64N(min(x.at, 16<<r.IntN(10)))
-	if m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
-		return ""
-	}
-	m.rotten, m.rottenAt, m.of = true, f.now, of
-	m.scar(x.file)
-	f.Effects.Rotten++
-	return fmt.Sprintf("%s byte %d", x.file, x.at)
+	return ""
 }

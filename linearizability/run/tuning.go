@@ -78,7 +78,7 @@ func (p *parameter) values(s *Settings, earlier tuning) []int {
 //	                  must then replace a longer uncommitted tail while the partition is idle
 //	failovers         after the workload, the leader fails this often during a rejoin or a network partition; see failover.go
 //	extreme-timeouts  1: half of the random election timeouts are the shortest or the longest possible
-//	rot-at-rest       how often any bit of any file flips, on a machine that has shut down or been idle for a second
+//	rot-at-rest       how often any file is damaged or lost, on a machine that has shut down or been idle for a second
 //	plane-heartbeat   the metadata plane's heartbeat in ticks, a quarter of its election timeout (10)
 //	plane-compact-ops the ops between two compactions of the metadata plane's journal (200); none with agreed-floors
 //	think-ms          the longest pause of a client between two requests (30)

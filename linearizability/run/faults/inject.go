@@ -30,6 +30,9 @@ func Inject(c *sim.Cluster, p *Plan, notify func()) *Injection {
 	for i := range p.Faults {
 		f := &p.Faults[i]
 		c.After(f.At*sim.Millisecond, func() { in.begin(f) })
+		if f.Kind == RotAtRest {
+			in.keepCopies(f)
+		}
 	}
 	return in
 }

@@ -34,3 +34,10 @@ func (in *Injection) rotAtRest(f *Fault, ids []int) {
 		in.countEffect(RotAtRest)
 	}
 }
+
+// keepCopies keeps the disk as it is long before a fault, shortly before it, and at its beginning.
+func (in *Injection) keepCopies(f *Fault) {
+	for _, at := range []int64{f.At / 8, f.At / 2, f.At - f.At/16, f.At} {
+		in.c.After(at*sim.Millisecond, func() { in.c.Faults.KeepCopy(in.replicas(f)[0]) })
+	}
+}

@@ -67,8 +67,9 @@ const (
 	LoseMessages Kind = "lose-messages"
 	// SlowStore delays some calls to one replica's message store, so that later calls overtake them.
 	SlowStore Kind = "slow-store"
-	// RotAtRest shuts one replica's machine down in order, and flips any bit of any file. With Within, it instead
-	// waits that long for the machine to be idle for a second, and crashes it.
+	// RotAtRest shuts one replica's machine down in order, and damages any one file: it flips a bit, zeroes a sector,
+	// truncates or removes the file, or puts an older copy in its place. With Within, it instead waits that long for the
+	// machine to be idle for a second, and crashes it.
 	RotAtRest Kind = "rot-at-rest"
 )
 
