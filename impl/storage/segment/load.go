@@ -136,6 +136,8 @@ func (l *Log) fits(f *file, x *batch) error {
 		return bad(12, "batch count", "at least 1", x.count)
 	case x.base < l.o.End && x.end() > l.o.End:
 		return bad(24, "batch end", fmt.Sprintf("at most %d", l.o.End), x.end())
+	case x.op < l.o.Floor:
+		return bad(16, "batch op", fmt.Sprintf("above %d, the last purge", l.o.Floor), x.op)
 	case x.base < l.o.End && x.op > l.o.Applied:
 		return bad(16, "batch op", fmt.Sprintf("at most %d", l.o.Applied), x.op)
 	case x.base >= l.o.End && x.op <= max(l.o.Applied, l.lastOp):

@@ -91,6 +91,8 @@ type Options struct {
 	Start, End op.Offset
 	Applied    op.Number
 	Timestamp  op.Timestamp // of the last message below End
+	// Floor, if not 0, is the op of the last purge. A batch of an earlier op is corruption.
+	Floor op.Number
 	// RemoveLast lets Reclaim remove the last file too.
 	RemoveLast bool
 	Defects    defect.Set

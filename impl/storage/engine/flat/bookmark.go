@@ -220,6 +220,17 @@ func (m *marks) count(n op.Number) uint32 {
 	return out
 }
 
+// sumOfOps returns 1 plus the ops that have set the current bookmarks.
+func (m *marks) sumOfOps() op.Number {
+	sum := op.Number(1)
+	for _, x := range m.list {
+		if x.now.set {
+			sum += x.now.op
+		}
+	}
+	return sum
+}
+
 // reclaim deletes at most one file that is left over from a deleted bookmark, and reports whether it did.
 func (m *marks) reclaim(o *Options, applied op.Number) (bool, error) {
 	for i, x := range m.list {

@@ -25,8 +25,8 @@
 // and floor, and only finishes the cleanup. A higher generation resets again. Open finishes a
 // pending cleanup before it loads any bookmark.
 //
-// Segments do not record their generation, and bookmarks do so only if they are tagged. A file
-// that survives its unlink, or returns after a power loss, is therefore taken for current data.
+// Segments do not record their generation, and bookmarks do so only if they are tagged. Without
+// Options.InPlace, a file that survives its unlink, or returns after a power loss, is therefore taken for current data.
 package flat
 
 import (
@@ -78,10 +78,14 @@ func (e *Engine) openSegments(cp checkpoint) (*segment.Log, segment.Report, erro
 }
 
 func (o *Options) segmentOptions(cp checkpoint) segment.Options {
+	var floor op.Number
+	if o.InPlace {
+		floor = cp.boundary()
+	}
 	return segment.Options{
 		FS: o.FS, Dir: o.segments(), Identity: o.Identity,
 		SegmentBytes: o.SegmentBytes, IndexEvery: o.IndexEvery, RemoveLast: o.RemoveLast,
-		Start: cp.start, End: cp.end, Applied: cp.applied, Timestamp: cp.timestamp,
+		Start: cp.start, End: cp.end, Applied: cp.applied, Timestamp: cp.timestamp, Floor: floor,
 	}
 }
 

@@ -48,7 +48,11 @@ func (o Options) Import(to engine.ImportOptions, p *engine.Point) engine.Import 
 		applied: p.Applied, start: p.Start, end: p.End, timestamp: p.Timestamp, marks: uint32(len(p.Bookmarks)), extra: p.Extra, previous: p.Previous,
 	}}
 	if o.InPlace {
-		m.cp.setSettled(p.Settled)
+		markOps := op.Number(1)
+		for _, b := range p.Bookmarks {
+			markOps += b.Op
+		}
+		m.cp.setInPlace(p.Settled, p.Boundary, markOps)
 	}
 	m.defectKeepOwnFloor()
 	m.defectSkipDirSyncs()

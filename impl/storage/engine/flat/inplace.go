@@ -97,6 +97,9 @@ func (e *Engine) openInPlace(r *engine.Report) error {
 	if m.State == purge.Begun && e.cp.applied > m.Boundary {
 		return &corrupt.Error{File: e.o.checkpointFile(), What: "op of the checkpoint during " + m.String(), Want: fmt.Sprintf("at most %d", m.Boundary), Got: e.cp.applied}
 	}
+	if m.Boundary < e.cp.boundary() {
+		return &corrupt.Error{File: e.o.genFile(), What: "op of the last purge", Want: e.cp.boundary(), Got: m.Boundary}
+	}
 	if err := e.o.syncDirs(); err != nil {
 		return err
 	}
@@ -114,6 +117,15 @@ func (e *Engine) openInPlace(r *engine.Report) error {
 	t.steps = t.steps[1:]
 	r.Did, err = runAll(t)
 	return err
+}
+
+// checkMarkOps returns corruption unless the loaded bookmarks are those of an in-place engine's checkpoint.
+func (e *Engine) checkMarkOps() error {
+	if want, got := e.cp.markOps(), e.marks.sumOfOps(); want != 0 && got != want {
+		what := fmt.Sprintf("sum of the ops that have set the bookmarks as of op %d", e.cp.applied)
+		return &corrupt.Error{File: e.o.Dir + "/bookmarks", What: what, Want: want, Got: got}
+	}
+	return nil
 }
 
 // useInPlace sets the engine's state to checkpoint cp of the generation that m starts.
@@ -148,7 +160,7 @@ func (e *Engine) purgeInPlace(n op.Number, g op.Generation, extra []byte) engine
 
 func (e *Engine) newErase(m marker) *erase {
 	t := &erase{e: e, o: e.o.fenced(), marker: m, cp: checkpoint{applied: m.Boundary, timestamp: m.timestamp, extra: m.extra}}
-	t.cp.setSettled(m.Generation)
+	t.cp.setInPlace(m.Generation, m.Boundary, 1)
 	t.steps = append(t.steps, t.begin)
 	t.clear("purge.segment.unlink", "purge.segment.dirsync", e.o.segments())
 	for _, kind := range []op.ConsumerKind{op.Consumer, op.Group} {

@@ -45,7 +45,11 @@ func Open(o Options) (*Engine, engine.Report, error) {
 		return fail(err)
 	}
 	f := &e.facts
-	if err := e.marks.load(&e.o, f, f.Applied, marks); err != nil {
+	err = e.marks.load(&e.o, f, f.Applied, marks)
+	if err == nil && o.InPlace {
+		err = e.checkMarkOps()
+	}
+	if err != nil {
 		e.Close()
 		return fail(err)
 	}

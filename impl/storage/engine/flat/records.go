@@ -24,11 +24,11 @@ import (
 //	+24  timestamp  i64   of the last message ever appended
 //	+32  marks      u32   number of bookmarks that are durable as of applied
 //	+36  previous   u32   the generation before the last purge; in place, the highest settled one
-//	+40  its start  i64
+//	+40  its start  i64   in place, 1 plus the ops that have set the bookmarks
 //	+48  its end    i64
 //	+56  resetting  u32   generation whose reset was begun; 0: none
 //	+60  old        u32   number of bookmarks of the previous generation
-//	+64  floor      u64   last op purged before the previous generation
+//	+64  floor      u64   last op purged before the previous generation; in place, the op of the last purge
 //	+72  old × { kind u32, id u32, op u64, offset i64 }
 //	     extra            the caller's data
 //
@@ -51,10 +51,20 @@ type checkpoint struct {
 	extra      []byte
 }
 
-// settled returns the highest settled purge of an in-place engine, which has no other use for previous.
+// An in-place engine has no use for previous, and keeps other values there. Releases up to 0.8.0 left all but the first 0.
+
+// settled returns the highest settled purge.
 func (c *checkpoint) settled() op.Generation { return c.previous.Generation }
 
-func (c *checkpoint) setSettled(g op.Generation) { c.previous = engine.Era{Generation: g} }
+// boundary returns the op of the last purge.
+func (c *checkpoint) boundary() op.Number { return c.previous.Boundary }
+
+// markOps returns 1 plus the ops that have set the bookmarks. An older copy of a bookmark's file changes it.
+func (c *checkpoint) markOps() op.Number { return op.Number(c.previous.Start) }
+
+func (c *checkpoint) setInPlace(settled op.Generation, boundary, markOps op.Number) {
+	c.previous = engine.Era{Generation: settled, Boundary: boundary, Start: op.Offset(markOps)}
+}
 
 type reset struct {
 	generation op.Generation

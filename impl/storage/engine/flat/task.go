@@ -28,7 +28,7 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 		applied: f.Applied, start: f.Start, end: f.End, timestamp: f.LastTimestamp, previous: f.Previous, resetting: f.Resetting, extra: extra,
 	}}
 	if e.o.InPlace {
-		t.cp.setSettled(f.Settled)
+		t.cp.setInPlace(f.Settled, f.Boundary, e.marks.sumOfOps())
 	}
 	for _, m := range e.marks.list {
 		if m.now.set {
