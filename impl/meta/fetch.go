@@ -182,5 +182,8 @@ func (c *Config) switchTo(x *snapshot, b []byte, state raftlog.State) error {
 	if err := journal.Begin(c.FS, c.dataDir()+"/journal", c.identity(), x.Op, x.Term, state); err != nil {
 		return err
 	}
+	if err := c.forgetOpened(); err != nil {
+		return err
+	}
 	return c.writeMember()
 }

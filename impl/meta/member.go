@@ -9,6 +9,7 @@ import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/internal/memberid"
+	"purgelab/impl/internal/opened"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/storage/record"
@@ -23,6 +24,7 @@ import (
 // disk without it is known to be a replacement:
 //
 //	<dir>/member        the current ID, and where its files are
+//	<dir>/member.opened that member has opened its journal; see package opened
 //	<dir>/journal/      the journal under the first ID
 //	<dir>/snapshot      its snapshot, if any
 //	<dir>/m<id>/        those files under a later ID
@@ -89,7 +91,7 @@ func (c *Config) dataDir() string {
 
 // findMember reads the file "member", which holds this replica's current Raft ID.
 func (c *Config) findMember() error {
-	c.member = memberRecord{ID: memberID(c.ID), DataDir: rootDataDir}
+	c.member, c.opened = memberRecord{ID: memberID(c.ID), DataDir: rootDataDir}, false
 	file := c.Dir + "/member"
 	b, answer, err := record.Read(c.FS, file, c.identity())
 	switch {
@@ -105,7 +107,36 @@ func (c *Config) findMember() error {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	c.member.snapshots = snapshots
-	return nil
+	c.opened, err = c.openedMember().Check()
+	return err
+}
+
+func (c *Config) openedMember() opened.Member {
+	return opened.Member{FS: c.FS, Dir: c.Dir, Identity: c.identity(), ID: c.member.ID, DataDir: c.member.DataDir}
+}
+
+// openJournal opens the member's journal, which must still exist if the member has opened it before.
+func (c *Config) openJournal() (*journal.Journal, error) {
+	dir := c.dataDir() + "/journal"
+	if c.opened {
+		if err := opened.CheckJournal(c.FS, dir); err != nil {
+			return nil, err
+		}
+	}
+	jr, _, err := journal.Open(journal.Options{FS: c.FS, Dir: dir, Identity: c.identity(), FileBytes: c.JournalBytes, Logger: c.Logger})
+	if err != nil || c.opened {
+		return jr, err
+	}
+	if err := c.openedMember().Record(); err != nil {
+		return nil, errors.Join(err, jr.Close())
+	}
+	return jr, nil
+}
+
+// forgetOpened precedes a change of the member's ID or data directory.
+func (c *Config) forgetOpened() error {
+	c.opened = false
+	return c.openedMember().Forget()
 }
 
 func (c *Config) writeMember() error {
@@ -142,6 +173,9 @@ func suspicious(err error) bool {
 // renounce gives this replica a new Raft ID and an empty log after it has lost data, so that it
 // never votes under the old ID again. The replica must then rejoin the Raft group.
 func (c *Config) renounce() error {
+	if err := c.forgetOpened(); err != nil {
+		return err
+	}
 	was := c.member.ID
 	for c.member.ID == was {
 		c.member.ID = memberid.Draw(c.Rand, c.ID)

@@ -82,6 +82,7 @@ type Config struct {
 	Executed func(n op.Number, r *Request, reply Reply, s *State)
 
 	member memberRecord // this replica's member record, as last read or written
+	opened bool         // that member had opened its journal before this startup
 }
 
 // Message is a network message between replicas of the metadata plane. The value that the field
@@ -208,10 +209,7 @@ func openMember(cfg Config) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.jr, _, err = journal.Open(journal.Options{
-		FS: cfg.FS, Dir: cfg.dataDir() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes, Logger: cfg.Logger,
-	})
-	if err != nil {
+	if m.jr, err = cfg.openJournal(); err != nil {
 		return nil, err
 	}
 	m.node, err = consensus.New(consensus.Config{

@@ -22,7 +22,7 @@ import (
 func (s *startup) openMember() (mode, error) {
 	m := &member{opening: s.opening(), cause: s.cause, trace: tracer{cfg: &s.cfg, out: &s.out}}
 	m.raft.id, m.ops.own, m.ops.current = s.dir.Member.ID, s.cfg.Incarnation, s.cfg.Incarnation
-	for _, stage := range []func() error{m.openStorage, m.validateStorage, m.startConsensus, m.download.findStaged} {
+	for _, stage := range []func() error{m.openStorage, m.validateStorage, m.startConsensus, m.download.findStaged, m.dir.RecordOpened} {
 		if err := stage(); err != nil {
 			return nil, errors.Join(err, m.release())
 		}
@@ -39,6 +39,9 @@ func (m *member) openStorage() (err error) {
 		if err := m.dir.CheckShutdown(cfg.BootID); err != nil {
 			return publicError(err)
 		}
+	}
+	if err := m.dir.CheckJournal(); err != nil {
+		return err
 	}
 	m.ops.jr, m.report.Journal, err = journal.Open(journal.Options{
 		FS: cfg.FS, Dir: m.dir.JournalPath(), Identity: m.dir.Identity, FileBytes: cfg.JournalBytes, Room: cfg.JournalRoom,

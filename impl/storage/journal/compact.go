@@ -222,7 +222,7 @@ func (j *Journal) restart(s start) error {
 	j.old, j.oldNumber, j.file, j.size, j.room = nil, 0, nil, 0, false
 	j.files, j.index, j.tail, j.tailBytes = nil, nil, nil, 0
 	j.base, j.baseTerm, j.seq, j.syncedSeq, j.syncedOp = s.op, s.term, 0, 0, s.op
-	j.state, j.gap, j.superseded = s.state, s.gap, 0
+	j.state, j.gap, j.superseded, j.lastSum = s.state, s.gap, 0, 0
 	return err
 }
 

@@ -138,8 +138,9 @@ func TestCompactWhereOpsWereDropped(t *testing.T) {
 		_, err = k.Compact(last) // and once more, from what a boot found
 		require.NoError(t, err)
 
-		// Without that entry ops are missing.
+		// Without that entry ops are missing, which shows even without the end record.
 		c := d.Clone()
+		require.NoError(t, c.FS().Remove("t", endFile("p0/journal")))
 		f, err := c.FS().Open(j.name(2))
 		require.NoError(t, err)
 		require.NoError(t, f.Truncate("t", j.size-1))

@@ -91,10 +91,14 @@ func appendFrame(b []byte, sum uint32, inc op.Incarnation, seq, synced uint64, s
 	return b
 }
 
+// frameSum returns the checksum in the header of an encoded frame.
+func frameSum(b []byte) uint32 { return binary.LittleEndian.Uint32(b[8:]) }
+
 // frame is a decoded frame. Its entries' data points into the read buffer.
 type frame struct {
 	seq, synced uint64
-	size        int64 // with its header
+	size        int64  // with its header
+	sum         uint32 // its checksum
 	hasState    bool
 	state       raftlog.State
 	first       op.Number
@@ -120,6 +124,7 @@ func decodeFrame(file string, at int64, b []byte, sum uint32, inc op.Incarnation
 		synced: binary.LittleEndian.Uint64(b[24:]),
 		first:  op.Number(binary.LittleEndian.Uint64(b[32:])),
 		size:   int64(len(b)),
+		sum:    frameSum(b),
 	}
 	// A malformed body with a valid checksum is a bug in the writer. It is still reported as
 	// corruption, and decoding never reads past the frame.

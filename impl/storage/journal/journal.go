@@ -41,11 +41,11 @@
 //
 // The last file may be preallocated, with zeros after its last frame.
 //
-// A bad frame s is corruption if a later intact frame has synced >= s, or if its file has a
-// successor; otherwise it is a torn tail. Prove writes an empty frame whose synced field covers all
-// others. Open does that, and so does a journal's owner when it stops or is idle; see prove.go.
+// A bad or missing frame s is corruption if a later intact frame has synced >= s, if its file has a successor, or if
+// the record <dir>/end covers it; otherwise it is a torn tail. Open writes that record, and so does a journal's owner when
+// it stops or is idle; see end.go. Frames without a state or entries, which release 0.8.0 wrote instead, are read like any other.
 //
-// Until then, corruption of the last batch cannot be told from a torn write. The replica forgets an entry,
+// Until then, the loss of a tail cannot be told from a torn write. The replica forgets an entry,
 // a term or a vote, and two such losses, or one during an election, can lose a committed op. Closing
 // that window needs a second fsync per batch, or a leader that remembers acknowledgements (Alagappan
 // et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
@@ -99,7 +99,7 @@ type Options struct {
 	// next file begins.
 	Room    bool
 	Defects defect.Set
-	// Logger, if not nil, gets a warning when Open truncates a torn tail.
+	// Logger, if not nil, gets a warning when Open truncates a torn tail, or finds the end record damaged.
 	Logger hclog.Logger
 }
 
@@ -139,14 +139,15 @@ type Journal struct {
 	size      int64    // bytes in file, up to the end of the last whole frame
 	room      bool     // file is preallocated, with zeros from size to its end
 	seq       uint64   // sequence number of the last frame
+	lastSum   uint32   // its checksum; 0 if compaction has dropped it before Open
 	syncedSeq uint64
 	syncedOp  op.Number // the current log is durable up to this op
 
 	old       vfs.File // an older file, open for reading
 	oldNumber uint32
 
-	proved    bool // the last frame is empty, and marks all earlier ones as fsynced
-	idleTicks int  // calls of Tick since the last frame, or since the last attempt to write one
+	recorded  end // what the end record says
+	idleTicks int // calls of Tick since the last frame, or since it last called Prove
 	failed    error
 	buf       []byte
 }
@@ -212,7 +213,7 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 		j.buf = appendFrame(j.buf[:0], j.sum, j.o.Identity.Incarnation, j.seq+1, j.syncedSeq, state, entries)
 	}
 	at := j.size
-	if err := j.writeFrame("journal.append.write", "journal.append.undo"); err != nil {
+	if err := j.writeFrame(); err != nil {
 		return fmt.Errorf("journal: append: %w", err)
 	}
 	if state != nil {
@@ -236,19 +237,18 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 
 // writeFrame writes the frame in j.buf at the end of the current file. An error leaves the file unchanged, or the journal
 // failed.
-func (j *Journal) writeFrame(write, undo vfs.Label) error {
+func (j *Journal) writeFrame() error {
 	j.idleTicks = 0
-	if _, err := j.file.WriteAt(write, j.buf, j.size); err != nil {
+	if _, err := j.file.WriteAt("journal.append.write", j.buf, j.size); err != nil {
 		// Remove the partial frame. Once this file has a successor, it would count as corruption.
-		if e := j.file.Truncate(undo, j.size); e != nil {
+		if e := j.file.Truncate("journal.append.undo", j.size); e != nil {
 			j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 		}
 		j.room = false
 		return err
 	}
 	j.size += int64(len(j.buf))
-	j.seq++
-	j.proved = false
+	j.seq, j.lastSum = j.seq+1, frameSum(j.buf)
 	return nil
 }
 

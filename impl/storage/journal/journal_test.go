@@ -226,6 +226,9 @@ func TestForeign(t *testing.T) {
 	other := me
 	other.Incarnation++
 	_, _, err := Open(Options{FS: d.FS(), Dir: "p0/journal", Identity: other})
+	require.EqualError(t, err, "journal: open: record: p0/journal/end belongs to another replica: expected 7/p0/r2/i2, found 7/p0/r2/i1")
+	require.NoError(t, d.FS().Remove("t", "p0/journal/end"))
+	_, _, err = Open(Options{FS: d.FS(), Dir: "p0/journal", Identity: other})
 	require.EqualError(t, err, "record: p0/journal/00000001.log belongs to another replica: expected 7/p0/r2/i2, found 7/p0/r2/i1")
 }
 
@@ -337,6 +340,11 @@ journal.open.mkdir-sync syncdir .
 journal.open.mkdir mkdir p0/journal
 journal.open.mkdir-sync syncdir p0
 journal.open.dirsync syncdir p0/journal
+journal.end.create create p0/journal/end.tmp
+journal.end.write write p0/journal/end.tmp at 0 bytes 56
+journal.end.sync sync p0/journal/end.tmp
+journal.end.rename rename p0/journal/end.tmp -> p0/journal/end
+journal.end.dirsync syncdir p0/journal
 journal.roll.create create p0/journal/00000001.log
 journal.roll.write write p0/journal/00000001.log at 0 bytes 40
 journal.roll.sync sync p0/journal/00000001.log

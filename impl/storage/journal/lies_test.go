@@ -44,13 +44,14 @@ func TestDiskThatLies(t *testing.T) {
 }
 
 // A stale read of the last frame looks like a torn write, and the frame is truncated. A stale read
-// of a frame that a later frame records as fsynced is reported as corruption.
+// of a frame that the end record covers is reported as corruption.
 func TestStaleReadAtBoot(t *testing.T) {
 	for _, proved := range []bool{false, true} {
 		d := crashfs.New()
 		set := faultfs.NewSet()
 		stale, err := faultfs.Parse("stale-read")
 		require.NoError(t, err)
+		stale.Path = "p0/journal/00000001.log"
 		set.Add(stale)
 		fs := set.Wrap(d.FS())
 		j, _, err := Open(Options{FS: fs, Dir: "p0/journal", Identity: me})

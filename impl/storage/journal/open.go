@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,8 +34,8 @@ func fileNumber(name string) (uint32, bool) {
 	return uint32(n), ok && err == nil && (len(digits) == 8 || len(digits) > 8 && digits[0] != '0')
 }
 
-// Open recovers the journal in o.Dir, or creates it. It truncates a torn tail and fsyncs the
-// rest.
+// Open recovers the journal in o.Dir, or creates it. It truncates a torn tail, fsyncs the
+// rest, and records its end.
 func Open(o Options) (*Journal, Report, error) {
 	if o.FileBytes == 0 {
 		o.FileBytes = DefaultFileBytes
@@ -54,6 +55,10 @@ func Open(o Options) (*Journal, Report, error) {
 	j := &Journal{
 		o: o, sum: identitySum(o.Identity), state: from.state, base: from.op, baseTerm: from.term, gap: from.gap,
 		index: make([]ref, from.last-from.op), seq: from.seq, syncedSeq: from.seq, syncedOp: from.op, number: from.number - 1,
+	}
+	var endDamage error
+	if j.recorded, endDamage = readEnd(o.FS, o.Dir, o.Identity); endDamage != nil && !errors.Is(endDamage, corrupt.ErrCorrupt) {
+		return nil, r, fmt.Errorf("journal: open: %w", endDamage)
 	}
 	var numbers []uint32
 	for _, name := range names {
@@ -75,9 +80,12 @@ func Open(o Options) (*Journal, Report, error) {
 			return nil, r, &corrupt.Error{File: j.name(want), What: "journal file number", Want: want, Got: n}
 		}
 	}
-	err = j.open(numbers, &from, &r)
+	err = j.open(numbers, &from, endDamage != nil, &r)
 	if r.Torn != nil && o.Logger != nil {
-		o.Logger.Warn("truncated a torn write at the end of a journal", "bytes", r.Cut, "error", r.Torn)
+		o.Logger.Warn("truncated a torn write at the end of a journal, which is not known to have been fsynced", "bytes", r.Cut, "error", r.Torn)
+	}
+	if endDamage != nil && o.Logger != nil {
+		o.Logger.Warn("the record of a journal's end is damaged", "error", endDamage)
 	}
 	if err != nil {
 		j.Close()
@@ -89,13 +97,18 @@ func Open(o Options) (*Journal, Report, error) {
 // maxIndexGuess limits how many index entries open allocates in advance, before it has read the files.
 const maxIndexGuess = 1 << 20
 
-// open reads the log's files. After an error the caller must close those that it opened.
-func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
+// open reads the log's files. After an error the caller must close those that it opened. endUnknown says that the end
+// record is damaged, so that any frame may have been fsynced.
+func (j *Journal) open(numbers []uint32, from *start, endUnknown bool, r *Report) error {
+	synced := j.recorded
+	if endUnknown {
+		synced = end{number: math.MaxUint32, seq: math.MaxUint64}
+	}
 	for i, n := range numbers {
-		// A file's header is known to be durable if the file has a successor, or if compaction made
-		// it the first file.
-		headed := i < len(numbers)-1 || i == 0 && from.seq > 0
-		if err := j.load(n, i == len(numbers)-1, headed, r); err != nil {
+		// A file's header is known to be durable if the file has a successor, if compaction made
+		// it the first file, or if the end record has frames up to that file.
+		headed := i < len(numbers)-1 || i == 0 && from.seq > 0 || synced.covers(n, 1)
+		if err := j.load(n, i == len(numbers)-1, headed, synced, r); err != nil {
 			return err
 		}
 		if i == 0 { // assume that each other file holds about as many entries
@@ -105,6 +118,9 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 	j.buf = nil
 	if len(j.index) > 0 && j.index[0].file == 0 {
 		return &corrupt.Error{File: j.name(from.number), What: "first entry of the journal", Want: from.op + 1, Got: "none"}
+	}
+	if err := j.checkEnd(); err != nil {
+		return err
 	}
 	r.Files, r.Frames, r.Entries = len(j.files), j.seq, len(j.index)
 	return j.settle()
@@ -153,8 +169,9 @@ func zeros(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 func padded(b []byte, size int64) []byte { return append(b, make([]byte, size-int64(len(b)))...) }
 
 // load reads one journal file during recovery. last says that it is the newest file. headed says that
-// the file's header is known to be durable, so that a bad header is corruption and not a torn write.
-func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
+// the file's header is known to be durable, so that a bad header is corruption and not a torn write. The same holds
+// for the frames up to synced.
+func (j *Journal) load(number uint32, last, headed bool, synced end, r *Report) error {
 	name := j.name(number)
 	f, b, size, err := j.readFile(name, last && j.o.Room)
 	if err != nil {
@@ -199,6 +216,9 @@ func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 			err = &corrupt.Error{File: name, Offset: at + 16, What: "journal frame sequence", Want: j.seq + 1, Got: fr.seq}
 		}
 		if err != nil {
+			if synced.covers(number, j.seq+1) {
+				return lost(err)
+			}
 			if !last || j.proof(name, padded(b, size), at+1, j.seq+1) {
 				return err
 			}
@@ -256,33 +276,38 @@ func (j *Journal) replay(name string, at int64, f *frame) error {
 	if f.count > 0 && (f.first < j.First() || f.first > j.Last()+1) {
 		return &corrupt.Error{File: name, Offset: at + 32, What: "first op of a journal frame", Want: fmt.Sprintf("%d to %d", j.First(), j.Last()+1), Got: f.first}
 	}
+	// An older copy of the file may end in frames that a crash has since dropped, and whose numbers were used again.
+	if e := j.recorded; f.seq == e.seq && j.number <= e.number && f.sum != e.sum {
+		return lost(&corrupt.Error{File: name, Offset: at + 8, What: "checksum of the last journal frame", Want: e.sum, Got: f.sum})
+	}
 	j.addFrame(at, f)
 	if f.hasState {
 		j.state = f.state
 	}
-	j.seq = f.seq
-	j.proved = f.count == 0 && !f.hasState && f.synced == f.seq-1
+	j.seq, j.lastSum = f.seq, f.sum
 	return nil
 }
 
-// settle fsyncs the recovered frames and any truncation, and then writes an empty frame that
-// marks them as fsynced.
+// settle fsyncs the recovered frames and any truncation, and then records their end.
 func (j *Journal) settle() error {
 	// A process crash may have come before the creation or the removal of a file was synced.
 	// The caller acts on what Open found, even an empty log, so a power loss must not change it.
 	if err := j.o.FS.SyncDir("journal.open.dirsync", j.o.Dir); err != nil {
 		return fmt.Errorf("journal: open: %w", err)
 	}
-	if j.file == nil {
-		return nil
-	}
 	if j.defectTrustRecovered() {
 		return j.noteSync(nil)
 	}
-	if err := j.sync("journal.open.sync"); err != nil {
+	if j.file != nil {
+		if err := j.sync("journal.open.sync"); err != nil {
+			return err
+		}
+	}
+	// A full disk must not keep a replica from starting, because only a running one can free it. Tick tries again.
+	if err := j.Prove(); j.failed != nil || !errors.Is(err, vfs.ErrNoSpace) {
 		return err
 	}
-	return j.writeProof("journal.open.prove")
+	return nil
 }
 
 func (j *Journal) removeFile(name string) error {

@@ -65,7 +65,7 @@ func TestTornWriteInPreallocatedSpace(t *testing.T) {
 	require.NoError(t, err)
 	j, r := openPreallocated(t, d)
 	require.NotNil(t, r.Torn)
-	require.EqualValues(t, 300-(j.size-frameHeader-5), r.Cut) // a frame that proves it followed
+	require.EqualValues(t, 300-j.size, r.Cut)
 	require.False(t, j.room)
 	require.EqualValues(t, 2, j.Last())
 }

@@ -13,12 +13,16 @@ import (
 // Proved lists the byte ranges of a journal in which Open must detect corruption. They are the file
 // that records where the journal starts, and all entries whose fsync is evident on disk.
 //
-// An fsync is evident if a later file exists, or if a later write records it. Damage to other
+// An fsync is evident if a later file exists, or if a later write or the end record says so. Damage to other
 // entries looks like a torn write. Raft's term and vote are not listed.
 func Proved(fs vfs.FS, dir string, id record.Identity) ([]corrupt.Span, error) {
 	j := &Journal{o: Options{FS: fs, Dir: dir, Identity: id}, sum: identitySum(id)}
 	var out []corrupt.Span
 	from, found, err := readStart(fs, dir, id)
+	if err != nil {
+		return nil, err
+	}
+	recorded, err := readEnd(fs, dir, id)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +59,7 @@ func Proved(fs vfs.FS, dir string, id record.Identity) ([]corrupt.Span, error) {
 			at += f.size
 		}
 		for i, s := range spans {
-			if followed || seqs[i] <= synced {
+			if followed || seqs[i] <= synced || recorded.covers(n, seqs[i]) {
 				out = append(out, s)
 			}
 		}

@@ -145,3 +145,13 @@ func (d *Dir) CheckBase() (sufficient bool, err error) {
 	}
 	return false, RemoveAll(d.FS, d.baseLogPath())
 }
+
+// HasBase reports whether the copy of the inherited log is complete. It returns corruption if the record of that is gone,
+// although the member has run since.
+func (d *Dir) HasBase() (bool, error) {
+	_, complete, err := d.ReadBase()
+	if err == nil && !complete && d.Opened {
+		return false, &corrupt.Error{File: d.baseFile(), What: "record of the inherited log", Want: "the one that this member has started from", Got: "none"}
+	}
+	return complete, err
+}

@@ -3,6 +3,7 @@
 // consensus or clients.
 //
 //	<dir>/member      this replica's member ID and its data directory      member.go
+//	<dir>/member.opened   that member has opened its journal; see package opened
 //	<dir>/sealed      flag: the incarnation has ended                      flags.go
 //	<dir>/base        the spans of the log inherited from earlier          base.go
 //	<dir>/base-log/   incarnations, and its ops
@@ -72,6 +73,8 @@ type Dir struct {
 	Options
 	// Member is the member record as last loaded or written.
 	Member Member
+	// Opened is true if that member is known to have opened its journal before.
+	Opened bool
 	// Staging is the name of the data directory that a state transfer is filling, if any.
 	Staging string
 	// Forgot is true if the member may have lost acknowledged writes and runs only
@@ -122,6 +125,11 @@ func (d *Dir) journalPath(name string) string { return d.path(name) + "/journal"
 // openJournal opens the journal at path. It is for logs that are inspected or copied, not for the
 // journal to which the running replica appends.
 func (d *Dir) openJournal(path string) (*journal.Journal, error) {
+	if path == d.JournalPath() {
+		if err := d.CheckJournal(); err != nil {
+			return nil, err
+		}
+	}
 	jr, _, err := journal.Open(journal.Options{FS: d.FS, Dir: path, Identity: d.Identity, FileBytes: d.JournalBytes, Logger: d.Logger})
 	return jr, err
 }

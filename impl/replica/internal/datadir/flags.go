@@ -83,6 +83,9 @@ func (d *Dir) RecordShutdown(boot uint64) error {
 // files that the caller lists. The evidence of the unclean shutdown is removed last, so that the
 // next startup repeats an interrupted wipe.
 func (d *Dir) Wipe(keep []string, finish func() error) error {
+	if err := d.forgetOpened(); err != nil {
+		return err
+	}
 	keep = slices.Concat(keep, []string{"boot", "member", "base", "base-log/"})
 	path := d.ActivePath()
 	entries, err := d.FS.List(path)

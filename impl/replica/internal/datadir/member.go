@@ -7,6 +7,7 @@ import (
 	"purgelab/impl/evidence"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/internal/memberid"
+	"purgelab/impl/internal/opened"
 	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
@@ -115,8 +116,13 @@ func (d *Dir) Format() error {
 // Load reads the replica's Raft ID and the name of its data directory from disk into d.Member. If that
 // fails, d.Member has the values of a newly created replica. A missing file gives a *LostError.
 func (d *Dir) Load() error {
-	d.Member = d.firstMember()
+	d.Member, d.Opened = d.firstMember(), false
 	answer, err := d.readMember()
+	if answer == record.Value && err == nil {
+		if d.Opened, err = d.openedMember().Check(); err != nil {
+			d.Member = d.firstMember()
+		}
+	}
 	if answer != record.Absent {
 		return err
 	}
@@ -127,6 +133,32 @@ func (d *Dir) Load() error {
 		return err
 	}
 	return &LostError{int(d.Identity.Replica)}
+}
+
+func (d *Dir) openedMember() opened.Member {
+	return opened.Member{FS: d.FS, Dir: d.Path, Identity: d.Identity, ID: d.Member.ID, DataDir: d.Member.DataDir}
+}
+
+// CheckJournal returns corruption if the member has opened its journal before, and that is gone.
+func (d *Dir) CheckJournal() error {
+	if !d.Opened {
+		return nil
+	}
+	return opened.CheckJournal(d.FS, d.JournalPath())
+}
+
+// RecordOpened records that the member has opened its journal.
+func (d *Dir) RecordOpened() error {
+	if d.Opened {
+		return nil
+	}
+	d.Opened = true
+	return d.openedMember().Record()
+}
+
+func (d *Dir) forgetOpened() error {
+	d.Opened = false
+	return d.openedMember().Forget()
 }
 
 // CheckOwner returns a *record.ForeignError if the active data directory holds the
@@ -164,6 +196,9 @@ func (d *Dir) Renounce(rng *rand.Rand, log evidence.Log, old string) error {
 		next.ID = memberid.Draw(rng, int(d.Identity.Replica))
 	}
 	next.DataDir = fmt.Sprintf("m%x", next.ID)
+	if err := d.forgetOpened(); err != nil {
+		return err
+	}
 	d.Member = next
 	if err := RemoveAll(d.FS, d.ActivePath()); err != nil {
 		return err

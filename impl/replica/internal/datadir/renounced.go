@@ -6,7 +6,7 @@ import (
 	"purgelab/model/op"
 )
 
-// proveJournal marks the frames of a data directory's journal as fsynced, if that journal can be opened. Nothing else
+// proveJournal records the end of a data directory's journal, if that journal can be opened. Nothing else
 // records where a log ends that is set aside for corruption, so later damage to its last frame would pass for a torn write.
 func (d *Dir) proveJournal(name string) error {
 	if _, err := d.FS.List(d.journalPath(name)); err != nil {

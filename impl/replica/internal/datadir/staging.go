@@ -161,6 +161,9 @@ func (d *Dir) RecordStagedBoot(boot uint64) error {
 // describes the result. After an error it is unknown which directory is active, so the
 // replica must stop.
 func (d *Dir) SwitchToStaged() (Dir, error) {
+	if err := d.forgetOpened(); err != nil {
+		return *d, err
+	}
 	next := *d
 	next.Member.DataDir, next.Staging = d.Staging, ""
 	return next, next.writeMember()

@@ -118,23 +118,25 @@ func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 		return Holdings{}, err
 	}
 	// If this machine may have had the base, it may have acknowledged ops that older logs lack.
-	uncertain := err != nil || loadErr != nil || d.Member.Joining
+	uncertain := err != nil || loadErr != nil || d.Member.Joining || d.Opened
 	for _, p := range past {
 		was := d.Past(p)
 		loadErr := was.Load()
 		if IOError(loadErr) != nil {
 			return Holdings{}, loadErr
 		}
-		if started, err := was.started(); err != nil {
+		started, err := was.started()
+		if err != nil {
 			return Holdings{}, err
-		} else if started {
+		}
+		if started {
 			h, err := was.Survey(loadErr)
 			if err != nil || h.Log.Worth() != evidence.None {
 				h.Of, h.Log.Superseded = p.Incarnation, uncertain
 				return h, err
 			}
 		}
-		uncertain = uncertain || errors.Is(loadErr, corrupt.ErrCorrupt) || was.Member.Joining
+		uncertain = uncertain || errors.Is(loadErr, corrupt.ErrCorrupt) || was.Member.Joining || was.Opened && !started
 	}
 	return Holdings{}, nil
 }
