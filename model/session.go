@@ -1,6 +1,7 @@
 package model
 
 import (
+	"reflect"
 	"slices"
 
 	"purgelab/model/op"
@@ -29,11 +30,13 @@ func (sem Semantics) executeInSession(s *State, r *op.Request, c Choice) (*State
 	switch last := s.sessions[i].last; {
 	case r.Sequence < last:
 		return s, refuse(r, op.StaleSequence)
+	case r.Sequence == last && differ(s.sessions[i].request, r):
+		return s, refuse(r, op.StaleSequence)
 	case r.Sequence == last:
 		return s, s.repeat(&s.sessions[i])
 	}
 	next, reply := sem.execute(s, r, c)
-	done := session{id: r.Session, last: r.Sequence, reply: reply}
+	done := session{id: r.Session, last: r.Sequence, reply: reply, request: new(*r)}
 	if r.Kind == op.Poll && (reply.Code == op.OK || reply.Code == op.Gone) {
 		done.poll, done.reply.Code, done.reply.Records = true, op.OK, nil
 	}
@@ -48,6 +51,17 @@ func (sem Semantics) executeInSession(s *State, r *op.Request, c Choice) (*State
 		n.sessions[i] = done
 	}
 	return n, reply
+}
+
+// differ reports whether two requests are both known, and ask for different things. They may be addressed
+// to different incarnations.
+func differ(a, b *op.Request) bool {
+	if a == nil || b == nil {
+		return false
+	}
+	return a.Kind != b.Kind || !slices.Equal(a.Payloads, b.Payloads) || a.Key != b.Key || a.At != b.At || a.Bare != b.Bare ||
+		a.Strategy != b.Strategy || a.Reset != b.Reset || a.Max != b.Max || a.AutoCommit != b.AutoCommit ||
+		a.Timestamp != b.Timestamp || !reflect.DeepEqual(a.Expected, b.Expected)
 }
 
 // repeat answers a retry of the last request of client session x with the cached reply. The cache

@@ -88,7 +88,7 @@ func (x transition) replay(sem Semantics) string {
 			return fmt.Sprintf("session %d", reply.Session)
 		}
 		return compareStates(next, stateOf(x.next))
-	case "Repeat":
+	case "Repeat": // the specification's sessions keep no request, so any is a retry
 		req = anything
 		numbered(true)
 	case "RepeatOlder":

@@ -76,6 +76,8 @@ type session struct {
 	last  op.Sequence // 0 before the first request
 	reply op.Reply
 	poll  bool // the reply is that of an auto-commit poll
+
+	request *op.Request // the last one; nil if it is unknown
 }
 
 // Init returns the state of a newly created partition.
@@ -169,7 +171,7 @@ func (s *State) Equal(o *State) bool {
 	}
 	for i := range s.sessions {
 		a, b := &s.sessions[i], &o.sessions[i]
-		if a.id != b.id || a.last != b.last || a.poll != b.poll || !sameReply(&a.reply, &b.reply) {
+		if a.id != b.id || a.last != b.last || a.poll != b.poll || !sameReply(&a.reply, &b.reply) || differ(a.request, b.request) {
 			return false
 		}
 	}

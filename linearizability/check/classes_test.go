@@ -268,6 +268,16 @@ func TestRefusedNumbers(t *testing.T) {
 	)
 }
 
+// A request that takes the sequence number of another one must be refused.
+func TestRetryThatDiffers(t *testing.T) {
+	original := numbered(1, appended(1, 2, pos(0, 0), "a"))
+	refused := numbered(1, exchange(5, 6, op.Request{Kind: op.Append, Payloads: []op.Payload{"b"}}, op.Reply{Code: op.StaleSequence}))
+	explained(t, broker.WrongAcceptance, []int64{1, 5},
+		[]operation.Op{original, numbered(1, appended(5, 6, pos(0, 0), "b"))},
+		[]operation.Op{original, refused},
+	)
+}
+
 // A purge deletes a bookmark (a stored consumer offset) even if the request that stored it got no
 // reply.
 func TestPurgeDeletesUnconfirmedBookmarks(t *testing.T) {

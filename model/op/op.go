@@ -319,6 +319,9 @@ type Request struct {
 	// MaxBytes, if not 0, lets a Poll without AutoCommit return fewer than Max records: it
 	// ends with the record that brings the size of the payloads to MaxBytes or more.
 	MaxBytes uint32 `cbor:"20,keyasint,omitempty" json:",omitempty"`
+	// Original, if not 0, is the fingerprint of the request as its client sent it. A server sets it before
+	// it changes a request, because it may change a retry in another way.
+	Original uint64 `cbor:"21,keyasint,omitempty" json:",omitempty"`
 }
 
 // Batch holds the header fields of a Kafka record batch that accompany an Append: its timestamp, and
@@ -364,7 +367,7 @@ const (
 	// Gone: the range of an auto-commit poll can no longer be read. The reply
 	// carries the range; the bookmark was raised when the poll was applied.
 	Gone
-	// StaleSequence: a sequence below the session's last.
+	// StaleSequence: a sequence below the session's last, or the last one in another request.
 	StaleSequence
 	// SessionExpired: the session is not, or no longer, in the table.
 	SessionExpired

@@ -121,11 +121,22 @@ func AppendRequest(b []byte, r *op.Request) []byte {
 		f.b = append(f.key(19), Encode(r.Batch)...)
 	}
 	f.uint(20, uint64(r.MaxBytes))
+	f.uint(21, r.Original)
 	return f.b
 }
 
 // AppendReply appends the bytes that Encode returns for r.
-func AppendReply(b []byte, r *op.Reply) []byte {
+func AppendReply(b []byte, r *op.Reply) []byte { return AppendSavedReply(b, r, 0) }
+
+// SavedReply is a reply that a session keeps, with the fingerprint of its request. The two share one CBOR
+// map, so a release without fingerprints reads it as a reply.
+type SavedReply struct {
+	op.Reply
+	Request uint64 `cbor:"23,keyasint,omitempty"`
+}
+
+// AppendSavedReply appends the bytes that Encode returns for a SavedReply.
+func AppendSavedReply(b []byte, r *op.Reply, request uint64) []byte {
 	f := beginFields(b)
 	f.uint(1, uint64(r.Code))
 	f.position(2, &r.Position)
@@ -139,6 +150,7 @@ func AppendReply(b []byte, r *op.Reply) []byte {
 	f.int(8, int64(r.End))
 	f.uint(9, uint64(r.Session))
 	f.position(10, &r.Agreed)
+	f.uint(23, request)
 	return f.b
 }
 
@@ -299,6 +311,8 @@ func (d *Reader) Request(r *op.Request) {
 			}
 		case 20:
 			readUint(d, &r.MaxBytes)
+		case 21:
+			readUint(d, &r.Original)
 		default:
 			d.fail()
 		}

@@ -3,6 +3,7 @@ package invariant
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"sort"
 
@@ -45,6 +46,7 @@ type entry struct {
 	evicted  bool
 	sequence op.Sequence
 	reply    op.Reply
+	request  *op.Request // the one that got reply
 	epoch    int16
 	batches  []replica.ProducerBatch
 }
@@ -121,7 +123,7 @@ func (t *tableModel) predict(n op.Number, r *op.Request) *op.Reply {
 	switch {
 	case r.Session == 0 || known && r.Sequence > e.sequence:
 		return nil
-	case known && r.Sequence == e.sequence:
+	case known && r.Sequence == e.sequence && isRetry(*e.request, *r):
 		return &e.reply
 	case known:
 		refusal.Code = op.StaleSequence
@@ -130,6 +132,12 @@ func (t *tableModel) predict(n op.Number, r *op.Request) *op.Reply {
 		refusal.Position.Offset = -1
 	}
 	return &refusal
+}
+
+// isRetry reports whether two requests differ at most in the partition that they are addressed to.
+func isRetry(first, again op.Request) bool {
+	again.Partition, again.Incarnation = first.Partition, first.Incarnation
+	return reflect.DeepEqual(first, again)
 }
 
 // predictBatch returns the expected reply if a Kafka producer's batch must not be appended, and
@@ -252,7 +260,7 @@ func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 		added := replica.ProducerBatch{Sequence: b.Sequence, Count: int32(len(r.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp}
 		t.put(owner{producer: b.Producer}, entry{used: n, epoch: b.Epoch, batches: append(slices.Clip(kept), added)}, a.sessions)
 	case r.Session != 0:
-		t.put(owner{session: r.Session}, entry{used: n, sequence: r.Sequence, reply: reply}, a.sessions)
+		t.put(owner{session: r.Session}, entry{used: n, sequence: r.Sequence, reply: reply, request: r}, a.sessions)
 	}
 }
 

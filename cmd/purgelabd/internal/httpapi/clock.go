@@ -27,6 +27,7 @@ func (s *Server) append(c *call, topic string, partition int, request *op.Reques
 	if err := c.lease.Grow(len(c.body) + len(request.Payloads)*recordOverhead); err != nil {
 		return replica.Answer{}, err
 	}
+	request.Original = replica.Fingerprint(request)
 	stamp := op.Timestamp(now.UnixMilli())
 	for i, p := range request.Payloads {
 		fields, _, err := envelope.Unwrap(nil, op.Record{Payload: p})

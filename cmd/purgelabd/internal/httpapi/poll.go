@@ -33,6 +33,7 @@ func (s *Server) poll(c *call, topic string, partition int, request *op.Request)
 		return answer, err
 	}
 	if size >= MaxPollBytes {
+		request.Original = replica.Fingerprint(request)
 		request.Max = uint32(count)
 	}
 	return s.do(c, topic, partition, request)

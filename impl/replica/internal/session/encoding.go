@@ -14,7 +14,7 @@ type (
 		_        struct{} `cbor:",toarray"`
 		ID       op.Session
 		Sequence op.Sequence
-		Reply    op.Reply
+		Reply    codec.SavedReply
 		LastUsed op.Number
 	}
 	storedProducer struct {
@@ -38,7 +38,7 @@ func (e *Entry) encode() []byte {
 	b := codec.AppendArray(make([]byte, 0, 64), 4) // a storedSession
 	b = codec.AppendUint(b, uint64(e.ID))
 	b = codec.AppendUint(b, uint64(e.Sequence))
-	return codec.AppendUint(codec.AppendReply(b, &e.Reply), uint64(e.LastUsed))
+	return codec.AppendUint(codec.AppendSavedReply(b, &e.Reply, e.request), uint64(e.LastUsed))
 }
 
 // UnmarshalCBOR decodes a storedSession or a storedProducer into e.
@@ -46,7 +46,7 @@ func (e *Entry) UnmarshalCBOR(b []byte) error {
 	if len(b) == 0 || b[0] != arrayOfTwo {
 		var s storedSession
 		err := codec.Decode(b, &s)
-		*e = Entry{ID: s.ID, Sequence: s.Sequence, Reply: s.Reply, LastUsed: s.LastUsed}
+		*e = Entry{ID: s.ID, Sequence: s.Sequence, Reply: s.Reply.Reply, LastUsed: s.LastUsed, request: s.Reply.Request}
 		return err
 	}
 	var p storedProducer

@@ -3,7 +3,8 @@
 // A client registers a session and numbers its mutations. The table remembers the
 // number and the reply of each session's last mutation, so a retry gets the
 // original reply and is not executed again. The records of a poll are not kept: a
-// retried poll reads the same range again, or finds that it is gone.
+// retried poll reads the same range again, or finds that it is gone. Another request
+// with the same number is refused; see fingerprint.go.
 //
 // An idempotent Kafka producer (op.Batch) has an entry too, which its first batch creates.
 // It may have several batches in flight, so its rules are stricter; see producer.go. Its
@@ -30,6 +31,7 @@ type Entry struct {
 	Reply    op.Reply    // to the last mutation
 	LastUsed op.Number   // op of the last mutation, or of the registration
 
+	request  uint64    // Fingerprint of the last mutation; 0 if a release without fingerprints saved the entry
 	producer *producer // if not nil, Sequence and Reply are unused
 
 	encoded []byte // cached encoding; nil after a change
@@ -120,7 +122,7 @@ const (
 	Fresh Status = iota
 	// Retry is a repeat of the session's last mutation, or of a producer's recent batch.
 	Retry
-	// Rejected requests name an unknown session or have the wrong sequence number.
+	// Rejected requests name an unknown session, have the wrong sequence number, or differ from their original.
 	Rejected
 )
 
@@ -139,6 +141,8 @@ func (t *Table) Check(req *op.Request) (Status, op.Reply) {
 		reply.Code = op.SessionExpired
 	case req.Sequence < e.Sequence:
 		reply.Code = op.StaleSequence
+	case req.Sequence == e.Sequence && e.request != 0 && e.request != Fingerprint(req):
+		reply.Code = op.StaleSequence
 	case req.Sequence == e.Sequence:
 		return Retry, e.Reply
 	default:
@@ -155,7 +159,7 @@ func (t *Table) Record(n op.Number, req *op.Request, reply op.Reply) {
 	if Idempotent(req) {
 		t.recordBatch(n, req, reply)
 	} else if e := t.byID[req.Session]; e != nil {
-		e.Sequence, e.Reply = req.Sequence, reply
+		e.Sequence, e.Reply, e.request = req.Sequence, reply, Fingerprint(req)
 		t.touch(e, n)
 	}
 }

@@ -25,6 +25,8 @@ type sessionUse struct {
 	kept, sequenced map[op.Session]bool
 	// copies counts the requests of sequenced sessions by number.
 	copies map[request.Number]int
+	// original maps each of those requests to the first one that has its number and asks for the same.
+	original map[int32]int32
 	// early lists, sorted, the tracked sessions that the history uses without registering them.
 	early []session
 }
@@ -82,11 +84,19 @@ func (m *Model) findSessions() {
 			t.kept[id] = true
 		}
 	}
+	t.original = map[int32]int32{}
+	originals := map[request.Number][]int32{}
 	for _, i := range requests {
 		o := &m.Ops[i]
 		id := o.Ask.Session
 		if t.sequenced[id] {
-			t.copies[request.NumberOf(o)]++
+			number := request.NumberOf(o)
+			t.copies[number]++
+			if at := slices.IndexFunc(originals[number], func(k int32) bool { return asksTheSame(&m.Ops[k], o) }); at >= 0 {
+				t.original[i] = originals[number][at]
+			} else {
+				t.original[i], originals[number] = i, append(originals[number], i)
+			}
 		}
 		if t.kept[id] && !opened[id] && m.Sessions == 0 && request.Answered(o) && o.Answer.Code != op.SessionExpired {
 			opened[id], t.early = true, append(t.early, session{id: id, by: machine.NoOp})
@@ -95,6 +105,16 @@ func (m *Model) findSessions() {
 	slices.SortFunc(t.early, func(a, b session) int { return cmp.Compare(a.id, b.id) })
 	m.sessions = t
 }
+
+// asksTheSame reports whether one request may be the retry of another. They may be addressed to different incarnations.
+func asksTheSame(x, y *operation.Op) bool {
+	a, b := &x.Ask, &y.Ask
+	return x.F == y.F && slices.Equal(a.Payloads, b.Payloads) && a.Key == b.Key && a.Strategy == b.Strategy && a.Reset == b.Reset &&
+		a.AutoCommit == b.AutoCommit && equalOrNil(a.At, b.At) && equalOrNil(a.Max, b.Max) &&
+		equalOrNil(a.Timestamp, b.Timestamp) && equalOrNil(a.Expected, b.Expected)
+}
+
+func equalOrNil[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }
 
 // addRegister adds s, a request that opens a client session, to the operations that the linearizability
 // search must order. If the request got no reply, it matters only if it can evict another session.
@@ -147,6 +167,9 @@ func (x *logStep) inSession() bool {
 	case number < s.last:
 		return request.Answered(x.Op) && (code == op.StaleSequence ||
 			x.Reject(broker.RetriedTwice, machine.By(s.by), "sequence %d of session %d was accepted after sequence %d", number, id, s.last))
+	case number == s.last && x.model.sessions.original[s.by] != x.model.sessions.original[x.Index]:
+		return request.Answered(x.Op) && (code == op.StaleSequence ||
+			x.Reject(broker.WrongAcceptance, machine.By(s.by), "sequence %d of session %d was not refused, although another request had used it", number, id))
 	case code == op.StaleSequence:
 		return x.Reject(broker.WrongRefusal, machine.By(s.by), "sequence %d of session %d was refused as stale, but the last one was %d", number, id, s.last)
 	case number == s.last:
@@ -159,7 +182,7 @@ func (x *logStep) inSession() bool {
 	if x.model.resent(x.Op) {
 		s.before, s.timestamp, s.reply = x.from, x.timestamp, uint64(x.Index)
 		if !request.Answered(x.Op) {
-			s.reply = machine.Mix(x.from.Hash(search.All), x.timestamp)
+			s.reply = machine.Mix(x.from.Hash(search.All), x.timestamp, int64(x.model.sessions.original[x.Index]))
 		}
 	}
 	x.sessions, x.changed = slices.Clone(x.sessions), true
@@ -172,11 +195,8 @@ func (x *logStep) inSession() bool {
 // repeats reports whether a retry got the same reply as the first attempt. The broker does not cache
 // a poll's records, so a retried poll must instead fail if they have since been removed.
 func (x *logStep) repeats(s session) bool {
-	first := x.model.Ops[s.by]
-	first.Ask.Incarnation = x.Ask.Incarnation
-	if s.before == nil || first.DescribeRequest() != x.DescribeRequest() {
-		// The client reused the sequence number for another request.
-		return !request.Answered(&first) || first.DescribeAnswer() == x.DescribeAnswer()
+	if first := &x.model.Ops[s.by]; s.before == nil {
+		return !request.Answered(first) || first.DescribeAnswer() == x.DescribeAnswer()
 	}
 	fits := false
 	for variant := 0; variant < bookmarkCases && !fits; variant++ {
