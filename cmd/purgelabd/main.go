@@ -52,7 +52,7 @@ Exit codes: 0 clean stop, 1 the node cannot start or has failed, 3 bad usage.`,
 		Version: fmt.Sprintf("%s\n%s %s/%s", daemon.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("unexpected argument %q: purgelabd takes only flags", args[0])
+				return fmt.Errorf("unexpected argument %q: purgelabd takes flags, or the command restore", args[0])
 			}
 			return nil
 		},
@@ -69,11 +69,12 @@ Exit codes: 0 clean stop, 1 the node cannot start or has failed, 3 bad usage.`,
 		}
 		return d.Run(ctx)
 	}
+	cmd.AddCommand(restoreCommand(&parsed))
 	cmd.SetVersionTemplate("purgelabd " + version.Number + ", revision {{.Version}}\n")
 	cmd.SetArgs(args)
 	cmd.SetOut(stdout)
 	cmd.SetErr(stderr)
-	switch err := cmd.Execute(); {
+	switch err := cmd.ExecuteContext(ctx); {
 	case err == nil:
 		return 0
 	case !parsed || errors.Is(err, daemon.ErrUsage):

@@ -120,3 +120,9 @@ func TestSIGTERMStopsCleanly(t *testing.T) {
 	_, ok := node.Broker.Topic("t")
 	require.True(t, ok)
 }
+
+func TestRestoreNeedsADirectory(t *testing.T) {
+	code, output := runCommand("restore")
+	require.Equal(t, exitUsage, code)
+	require.Contains(t, output, "--data must name")
+}

@@ -74,7 +74,7 @@ func Base(p *meta.Partition) *replica.Base {
 	}
 	s := p.Source
 	b := &replica.Base{From: s.From, Machine: s.Machine, Term: s.Term, Last: s.Last, Forced: s.Forced}
-	for i := p.Incarnation - 1; i >= p.First; i-- {
+	for i := range p.Earlier() {
 		b.Past = append(b.Past, replica.Past{Incarnation: i, Dir: Dir(p.ID, i)})
 	}
 	return b

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cespare/xxhash/v2"
+
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/framed"
@@ -44,13 +46,15 @@ const (
 	// Barrier is a linearizable read. It needs no session and is not logged. A replica that
 	// has applied Answer.Op has seen every command that was answered before the call.
 	Barrier
+	// Restore says that the cluster was restored from a backup; see restore.go.
+	Restore
 )
 
 // repeatable reports whether commands of this kind are idempotent, and so need no client session to
 // deduplicate retries.
 func (k Kind) repeatable() bool { return k == ReportStanding || k == SealPartition }
 
-var kindNames = [...]string{"", "register", "create-partition", "delete-partition", "recreate-partition", "purge-partition", "purge-topic", "report-standing", "seal-partition", "force-incarnation", "create-topic", "delete-topic", "barrier"}
+var kindNames = [...]string{"", "register", "create-partition", "delete-partition", "recreate-partition", "purge-partition", "purge-topic", "report-standing", "seal-partition", "force-incarnation", "create-topic", "delete-topic", "barrier", "restore"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && k > 0 {
@@ -97,6 +101,8 @@ type Request struct {
 	// answered with the sessions of the first attempt, so each partition recognizes the retry of
 	// its purge.
 	Sessions []op.Session `cbor:"12,keyasint,omitempty"`
+	// Restoration is that of Restore.
+	Restoration *Restoration `cbor:"13,keyasint,omitempty"`
 
 	// version2 is set by the leader and stored as the version of the log entry; see needsVersion2.
 	version2 bool
@@ -116,12 +122,32 @@ func (r *Request) valid() bool {
 		return true
 	case CreateTopic, DeleteTopic:
 		return r.Session != 0 && r.Sequence != 0 && r.Name != "" && (r.Kind == DeleteTopic || r.Spec != nil && r.Spec.Partitions > 0)
+	case Restore:
+		return r.Session != 0 && r.Sequence != 0 && r.Restoration != nil
 	case ReportStanding, SealPartition:
 		return r.Incarnation != 0 && (r.Standing != nil) == (r.Kind == ReportStanding)
 	case CreatePartition, DeletePartition, RecreatePartition, PurgePartition, PurgeTopic, ForceIncarnation:
 		return r.Session != 0 && r.Sequence != 0 && r.Partition != OwnPartition
 	}
 	return false
+}
+
+// fingerprint returns a hash of what a command asks for, which is never 0. A retry must have the fingerprint
+// of its original. It leaves out what may differ between the attempts of one command: the incarnations that a
+// purge is addressed to, Sessions, and the nonce of a topic, which an older leader drops.
+//
+// A retry and a refusal both leave the state unchanged, so replicas agree on it even if some have no
+// fingerprints, as during an upgrade. Snapshots store them, so they must not change between releases.
+func (r *Request) fingerprint() uint64 {
+	asked := Request{Kind: r.Kind, Topic: r.Topic, Partition: r.Partition, Expected: r.Expected, Name: r.Name, Restoration: r.Restoration}
+	if r.Kind != PurgePartition && r.Kind != PurgeTopic {
+		asked.Incarnation = r.Incarnation
+	}
+	if r.Spec != nil {
+		asked.Spec = new(*r.Spec)
+		asked.Spec.Nonce = 0
+	}
+	return max(xxhash.Sum64(codec.Encode(&asked)), 1)
 }
 
 // Reply is the metadata plane's answer to a command. Its code is OK, SessionExpired, StaleSequence,
@@ -160,6 +186,9 @@ type command struct {
 }
 
 func encode(c *command) []byte {
+	if c.Request.Kind == Restore { // a release that would ignore the command must stop at it
+		return append([]byte(codec.Version3), codec.Encode(c)...)
+	}
 	if c.Request.version2 {
 		return append([]byte(codec.Version2), codec.Encode(c)...)
 	}
@@ -168,6 +197,7 @@ func encode(c *command) []byte {
 
 func decode(n op.Number, data []byte) (*command, error) {
 	c := new(command)
+	data, _ = codec.CutVersion3(data)
 	data, version2 := codec.CutVersion2(data)
 	if err := decodeStored(data, c); err != nil {
 		return nil, fmt.Errorf("decode the command of op %d: %w", n, err)

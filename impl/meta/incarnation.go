@@ -166,7 +166,7 @@ func (s *State) begin(p *Partition, forced bool) {
 		p.Forced = p.Incarnation
 	}
 	p.Source = source
-	p.Incarnation++
+	p.advance(s.restored.Incarnation)
 	p.Sealed, p.Standings = false, nil
 }
 

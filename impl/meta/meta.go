@@ -6,7 +6,7 @@
 //
 //   - A command that was answered ok is committed and fsynced on a quorum.
 //   - A command executes once. Its caller identifies it by session and sequence, and a retry
-//     gets the first answer.
+//     gets the first answer. Another command with the same numbers is refused.
 //   - The intents of a partition have increasing generations. Each names its predecessor
 //     (Previous), so a reader can tell whether it has missed one.
 //   - A partition that is created again, under its old number or in a topic of the old name, has

@@ -36,3 +36,40 @@ func TestLeastRecentlyUsedSessionGoes(t *testing.T) {
 	require.False(t, expired(3))
 	p.agree()
 }
+
+// Every command is sent with the sequence number of every other.
+func TestRetryMustEqualItsOriginal(t *testing.T) {
+	commands := []Request{
+		{Kind: CreatePartition, Partition: 5}, {Kind: CreatePartition, Partition: 6}, {Kind: CreatePartition, Partition: 5, Topic: 1},
+		{Kind: DeletePartition}, {Kind: DeletePartition, Partition: 1}, {Kind: DeletePartition, Incarnation: 1},
+		{Kind: RecreatePartition}, {Kind: RecreatePartition, Partition: 1}, {Kind: RecreatePartition, Incarnation: 1},
+		{Kind: PurgePartition}, {Kind: PurgePartition, Partition: 1},
+		{Kind: PurgePartition, Expected: &op.Position{}}, {Kind: PurgePartition, Expected: &op.Position{Offset: 1}},
+		{Kind: PurgeTopic}, {Kind: PurgeTopic, Topic: 1},
+		{Kind: ForceIncarnation}, {Kind: ForceIncarnation, Partition: 1}, {Kind: ForceIncarnation, Incarnation: 1},
+		{Kind: CreateTopic, Name: "a", Spec: &TopicSpec{Partitions: 1}}, {Kind: CreateTopic, Name: "b", Spec: &TopicSpec{Partitions: 1}},
+		{Kind: CreateTopic, Name: "a", Spec: &TopicSpec{Partitions: 2}}, {Kind: CreateTopic, Name: "a", Spec: &TopicSpec{Partitions: 1, Design: 2}},
+		{Kind: DeleteTopic, Name: "a"}, {Kind: DeleteTopic, Name: "b"},
+		{Kind: Restore, Restoration: &Restoration{Incarnation: 8}}, {Kind: Restore, Restoration: &Restoration{Incarnation: 9}},
+	}
+	for i := range commands {
+		commands[i].Session, commands[i].Sequence = 2, 1
+	}
+	for i, original := range commands {
+		s := newState([]Placement{{0, 0}, {0, 1}}, []int{1}, 8, 0)
+		s.register(2)
+		first, _ := s.execute(3, &original)
+		for _, s := range []*State{&s, throughSnapshot(t, &s, func(*snapshot) {})} {
+			for j, other := range commands {
+				want := Reply{Code: op.StaleSequence}
+				if i == j {
+					want = first
+				}
+				reply, changed := s.execute(4, &other)
+				require.Equal(t, []any{want, false}, []any{reply, changed}, "%+v after %+v", other, original)
+			}
+		}
+		reply, _ := throughSnapshot(t, &s, func(x *snapshot) { x.Fingerprints = nil }).execute(4, &original)
+		require.Equal(t, first, reply, "after the snapshot of a release without fingerprints")
+	}
+}

@@ -36,6 +36,9 @@ type snapshot struct {
 	Created       Serial               `cbor:"7,keyasint"`
 	NextTopic     Topic                `cbor:"8,keyasint"`
 	NextPartition op.Partition         `cbor:"9,keyasint"`
+	// Fingerprints has one element for each session, or none.
+	Fingerprints []uint64    `cbor:"10,keyasint,omitempty"`
+	Restored     Restoration `cbor:"11,keyasint,omitzero"`
 }
 
 type storedTopic struct {
@@ -65,11 +68,13 @@ type storedPredecessor struct {
 // save copies the state to x, which shares memory with it.
 func (s *State) save(x *snapshot) {
 	x.Created, x.NextTopic, x.NextPartition = s.created, s.nextTopic, s.nextPartition
+	x.Restored = s.restored
 	for _, t := range s.topics {
 		x.Topics = append(x.Topics, storedTopic{Topic: t.Topic, Partitions: t.Partitions, Name: t.Name, Spec: t.Spec, Since: t.since})
 	}
 	for _, c := range s.sessions {
 		x.Sessions = append(x.Sessions, storedSession{ID: c.id, Last: c.last, Reply: c.reply, Used: c.used})
+		x.Fingerprints = append(x.Fingerprints, c.asked)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.deleted)) {
 		p := s.deleted[name]
@@ -80,11 +85,16 @@ func (s *State) save(x *snapshot) {
 // restore replaces the replicated part of a new state with x.
 func (s *State) restore(x *snapshot) {
 	s.created, s.nextTopic, s.nextPartition, s.topics = x.Created, x.NextTopic, x.NextPartition, nil
+	s.restored = x.Restored
 	for _, t := range x.Topics {
 		s.topics = append(s.topics, TopicState{Topic: t.Topic, Partitions: t.Partitions, Name: t.Name, Spec: t.Spec, since: t.Since})
 	}
-	for _, c := range x.Sessions {
-		s.sessions = append(s.sessions, session{id: c.ID, last: c.Last, reply: c.Reply, used: c.Used})
+	for i, c := range x.Sessions {
+		restored := session{id: c.ID, last: c.Last, reply: c.Reply, used: c.Used}
+		if i < len(x.Fingerprints) {
+			restored.asked = x.Fingerprints[i]
+		}
+		s.sessions = append(s.sessions, restored)
 	}
 	for _, p := range x.Deleted {
 		s.deleted[p.Name] = predecessor{incarnation: p.Incarnation, deleted: p.Deleted}

@@ -65,6 +65,8 @@ func TestSnapshotHoldsTheWholeState(t *testing.T) {
 		{Kind: ForceIncarnation},
 		{Kind: SealPartition, Incarnation: 2},
 		{Kind: ReportStanding, Incarnation: 2, Standing: &Standing{Machine: 1, Sealed: true, Suspect: true}},
+		{Kind: Restore, Restoration: &Restoration{Incarnation: 9, SessionShift: 7, Unsealable: 1}},
+		{Kind: ForceIncarnation},
 	} {
 		r.Session, r.Sequence = 2, op.Sequence(i+1)
 		reply, _ := s.execute(op.Number(4+i), &r)
@@ -76,7 +78,7 @@ func TestSnapshotHoldsTheWholeState(t *testing.T) {
 	restored := newState([]Placement{{0, 0}}, []int{1, 2, 3}, 8, 0)
 	restored.restore(&read)
 	require.Equal(t, s, restored)
-	require.Equal(t, 10, reflect.TypeFor[State]().NumField(), "a new field of State needs a place in the snapshot")
+	require.Equal(t, 11, reflect.TypeFor[State]().NumField(), "a new field of State needs a place in the snapshot")
 }
 
 func TestOnlySupersededIntentsAreDropped(t *testing.T) {

@@ -24,6 +24,8 @@ type State struct {
 	nextTopic     Topic
 	nextPartition op.Partition
 	deleted       map[string]predecessor // by name, for every named topic that was ever deleted
+
+	restored Restoration // the latest; zero if the cluster was never restored
 }
 
 // TopicState is a topic with all partitions that it ever had, by number.
@@ -58,6 +60,8 @@ type Partition struct {
 	// Intents are the purges since the partition was created, by generation, except some that an
 	// unconditional one has superseded. The elements never change.
 	Intents []Intent `cbor:"11,keyasint,omitempty"`
+	// Skipped lists, in order, the incarnations since First that restores have left out.
+	Skipped []Gap `cbor:"12,keyasint,omitempty"`
 }
 
 // Intent is a purge request that the metadata plane has committed.
@@ -83,6 +87,7 @@ type session struct {
 	last  op.Sequence // 0: none yet
 	reply Reply
 	used  op.Number
+	asked uint64 // fingerprint of the last command; 0 if a release without fingerprints saved the session
 }
 
 func newState(initial []Placement, machines []int, limit, gapEvery int) State {
@@ -131,7 +136,7 @@ func (s *State) session(id op.Session) (int, bool) {
 }
 
 // execute applies the command r of op n. A retry with the same session and sequence number gets the
-// saved reply and is not executed again.
+// saved reply and is not executed again. Another command with those numbers is refused.
 func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 	if r.Kind == Register {
 		s.register(n)
@@ -147,6 +152,8 @@ func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 	switch x := &s.sessions[i]; {
 	case r.Sequence < x.last:
 		return Reply{Code: op.StaleSequence}, false
+	case r.Sequence == x.last && x.asked != 0 && x.asked != r.fingerprint():
+		return Reply{Code: op.StaleSequence}, false
 	case r.Sequence == x.last && !s.defectRepeatIntent(r):
 		return x.reply, false
 	}
@@ -155,12 +162,15 @@ func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 		reply = s.createTopic(r)
 	case DeleteTopic:
 		reply = s.deleteTopic(n, r)
+	case Restore:
+		s.markRestored(*r.Restoration)
+		changed = true
 	default:
 		reply = Reply{Results: s.perform(n, r)}
 	}
 	x := &s.sessions[i]
-	x.last, x.reply, x.used = r.Sequence, reply, n
-	return reply, slices.ContainsFunc(reply.Results, func(r Result) bool { return r.Code == op.OK })
+	x.last, x.reply, x.used, x.asked = r.Sequence, reply, n, r.fingerprint()
+	return reply, changed || slices.ContainsFunc(reply.Results, func(r Result) bool { return r.Code == op.OK })
 }
 
 // register opens a client session whose ID is n, the number of the op that requested it. If the
@@ -278,7 +288,7 @@ func (s *State) create(at Placement, after op.Incarnation) *Partition {
 func (s *State) renew(p *Partition, after op.Incarnation) {
 	p.Incarnation = after + 1
 	p.Serial = s.created
-	p.Deleted, p.Intents = false, nil
+	p.Deleted, p.Intents, p.Skipped = false, nil, nil
 	p.First, p.Source, p.Forced, p.Sealed, p.Standings = p.Incarnation, Source{}, 0, false, nil
 	s.created++
 }

@@ -28,6 +28,9 @@ type TopicSpec struct {
 	CompactOnly bool  `cbor:"5,keyasint,omitempty"`
 	// Internal exempts a topic of the server itself from MaxPartitions.
 	Internal bool `cbor:"6,keyasint,omitempty"`
+	// Nonce is a random number that tells the topic from any other, even if the metadata is lost and gives
+	// out its numbers again. It is 0 if the topic has passed through a release without nonces.
+	Nonce uint64 `cbor:"7,keyasint,omitempty"`
 }
 
 // predecessor is what the metadata plane remembers about the deleted topics of one name: their
@@ -45,6 +48,12 @@ func (s *State) Retired(id op.Partition) bool { return id < s.nextPartition && s
 // NextPartition returns the lowest ID that a new partition may get. Every lower ID is either in use
 // or permanently retired.
 func (s *State) NextPartition() op.Partition { return s.nextPartition }
+
+// WasDeleted reports whether a topic of that name was deleted in incarnation i or later.
+func (s *State) WasDeleted(name string, i op.Incarnation) bool {
+	before, found := s.deleted[name]
+	return found && before.incarnation >= i
+}
 
 func (s *State) named(name string) int {
 	return slices.IndexFunc(s.topics, func(t TopicState) bool { return t.Name == name })
@@ -89,7 +98,7 @@ func (s *State) createTopic(r *Request) (reply Reply) {
 	topic := s.nextTopic
 	s.topics = append(s.topics, TopicState{Topic: topic, Name: r.Name, Spec: *r.Spec, since: before.deleted})
 	for range r.Spec.Partitions {
-		reply.Results = append(reply.Results, s.create(Placement{topic, s.nextPartition}, before.incarnation).result())
+		reply.Results = append(reply.Results, s.create(Placement{topic, s.nextPartition}, max(before.incarnation, s.restored.Incarnation)).result())
 	}
 	return reply
 }

@@ -58,7 +58,7 @@ func TestBarrier(t *testing.T) {
 }
 
 func TestLaterVersionIsNotCorruption(t *testing.T) {
-	_, err := decode(3, []byte{0xd9, 0x50, 3, 0x80})
+	_, err := decode(3, []byte{0xd9, 0x50, 4, 0x80})
 	require.ErrorIs(t, err, framed.ErrVersion)
 	require.NotErrorIs(t, err, corrupt.ErrCorrupt)
 	require.False(t, suspicious(err))

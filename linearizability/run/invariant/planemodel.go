@@ -2,6 +2,7 @@ package invariant
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"purgelab/impl/meta"
@@ -27,6 +28,15 @@ type planeSession struct {
 	id    op.Session
 	last  op.Sequence
 	reply meta.Reply
+	asked meta.Request
+}
+
+// isRetry reports whether r asks for the same as the session's last command. A purge may be addressed anew.
+func (s *planeSession) isRetry(r *meta.Request) bool {
+	a := &s.asked
+	purges := r.Kind == meta.PurgePartition || r.Kind == meta.PurgeTopic
+	return a.Kind == r.Kind && a.Topic == r.Topic && a.Partition == r.Partition && a.Name == r.Name &&
+		(purges || a.Incarnation == r.Incarnation) && reflect.DeepEqual(a.Expected, r.Expected) && reflect.DeepEqual(a.Spec, r.Spec)
 }
 
 // deletion records the log index at which a topic was deleted, and the highest incarnation number
@@ -78,9 +88,9 @@ func (m *planeModel) execute(n op.Number, r *meta.Request, version2 bool) meta.R
 	switch {
 	case i < 0 || op.Number(r.Session) < m.successors[m.destroys(r)]:
 		return meta.Reply{Code: op.SessionExpired}
-	case r.Sequence == m.sessions[i].last:
+	case r.Sequence == m.sessions[i].last && m.sessions[i].isRetry(r):
 		return m.sessions[i].reply
-	case r.Sequence < m.sessions[i].last:
+	case r.Sequence <= m.sessions[i].last:
 		return meta.Reply{Code: op.StaleSequence}
 	}
 	var reply meta.Reply
@@ -96,7 +106,7 @@ func (m *planeModel) execute(n op.Number, r *meta.Request, version2 bool) meta.R
 	default:
 		reply.Results = []meta.Result{m.onPartition(n, r, version2)}
 	}
-	m.sessions = append(slices.Delete(m.sessions, i, i+1), planeSession{r.Session, r.Sequence, reply})
+	m.sessions = append(slices.Delete(m.sessions, i, i+1), planeSession{r.Session, r.Sequence, reply, *r})
 	return reply
 }
 

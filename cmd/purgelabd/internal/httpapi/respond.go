@@ -67,7 +67,7 @@ var codes = map[op.Code]struct {
 	op.StaleIncarnation: {http.StatusConflict, "the request or its position belongs to another incarnation"},
 	op.Mismatch:         {http.StatusConflict, "the partition does not end at the expected position"},
 	op.Gone:             {http.StatusGone, "the bookmark was raised, but the records were removed before they could be read"},
-	op.StaleSequence:    {http.StatusConflict, "the session has already used a higher sequence number"},
+	op.StaleSequence:    {http.StatusConflict, "the session has already used a higher sequence number, or this one for another request"},
 	op.SessionExpired:   {http.StatusConflict, "the session is unknown, was evicted or is older than the topic, so it cannot tell whether an earlier attempt took effect; register again for new requests"},
 	op.UnknownPartition: {http.StatusNotFound, "the topic or partition does not exist"},
 	op.PolicyViolation:  {http.StatusConflict, "the topic does not allow this operation"},
@@ -118,6 +118,8 @@ func classify(err error) failure {
 		return badRequest("%v", err).withStatus(http.StatusRequestEntityTooLarge)
 	case errors.Is(err, listen.ErrOverloaded):
 		return refuse(op.Transient, "%v; try again", err)
+	case errors.Is(err, server.ErrMetadataLost):
+		return refuse(op.StorageError, "%v", err)
 	case errors.Is(err, server.ErrNotReady):
 		return refuse(op.NotReady, "%v; try again", err)
 	case errors.Is(err, server.ErrInvalid):

@@ -6,6 +6,8 @@
 //	bootstrap.go  forming a cluster, and telling a founder from a replaced disk
 //	plane.go      the goroutine that runs the metadata replica
 //	catalog.go    the topics that the plane's state describes
+//	rollback.go   noticing that the metadata has lost committed ops; owner.go: whose files a partition has
+//	restore.go    continuing after the restore of a backup; renumber.go: what clients see of it
 //	partition.go  opening, restarting and removing the replica of one partition
 //	pairing.go    the stamp that ties the data directory to its store; mismatch.go: the refusals
 //	store.go      the store as replicas see it, which checks that stamp
@@ -26,6 +28,7 @@
 //	reserve, reserve-inodes/  space for a full disk; see node.Reserve
 //	overflow/                 commits that wait for room in a full store
 //	meta/                     the metadata replica
+//	partitions/<n>/topic      the topic that partition n belongs to
 //	partitions/<n>/p<n>/      the replica of partition n; p<n>-i<k> in incarnation k
 //	partitions/<n>/*.kept/    an incarnation that an operator ended by force
 //
@@ -79,10 +82,13 @@ type Broker struct {
 
 	// unsupervised holds the partitions that were in the data directory at startup and have no
 	// supervisor yet. Only the metadata plane's goroutine uses it.
-	unsupervised map[op.Partition]bool
-	met          chan struct{} // signals that a peer has sent a hello
-	removed      chan struct{} // signals that a replica's directory was removed
-	caughtUp     atomic.Bool   // a Sync has succeeded
+	unsupervised map[op.Partition]*owner // nil if the owner is unknown
+	// found is the latest incarnation, or 0, of each of those partitions. It never changes.
+	found      map[op.Partition]op.Incarnation
+	met        chan struct{} // signals that a peer has sent a hello
+	removed    chan struct{} // signals that a replica's directory was removed
+	caughtUp   atomic.Bool   // a Sync has succeeded, and the metadata knows this node's partitions
+	storeKnown atomic.Bool   // the store was found to hold no log of an unknown partition
 
 	snapshots, restarts atomic.Uint64
 	transferFailures    atomic.Uint64
@@ -118,10 +124,8 @@ func Open(c Config) (*Broker, error) {
 			b.fail(err)
 		}
 	})
-	b.running.Go(func() {
-		b.caughtUp.Store(b.Sync(b.ctx) == nil)
-		b.plane.notify()
-	})
+	b.running.Go(b.catchUp)
+	b.running.Go(b.recordProgress)
 	if c.Store != nil {
 		b.running.Go(b.sweepStore)
 		b.running.Go(b.pairing.followChanges)
@@ -131,6 +135,19 @@ func Open(c Config) (*Broker, error) {
 	}
 	go b.shutDown()
 	return b, nil
+}
+
+// catchUp makes the node ready once its metadata is up to date.
+func (b *Broker) catchUp() {
+	err := b.announceRestore()
+	if err == nil {
+		err = b.checkMetadata(b.ctx)
+	}
+	if err != nil && b.ctx.Err() == nil {
+		b.fail(err)
+	}
+	b.caughtUp.Store(err == nil)
+	b.plane.notify()
 }
 
 // load reads the data directory, and opens the metadata replica if the cluster is known.
@@ -232,6 +249,9 @@ func (b *Broker) shutDown() {
 	b.peers.Close()
 	b.running.Wait()
 	b.pairing.close()
+	if b.err == nil { // no other goroutine is left to set it
+		b.recordApplied()
+	}
 	b.errMu.Lock()
 	b.err = errors.Join(b.disk.Close(b.err), b.trace.close())
 	b.errMu.Unlock()

@@ -15,12 +15,14 @@ type catalog struct {
 	partitions map[op.Partition]*partition
 	room       int          // how many more partitions can be created
 	next       op.Partition // every lower number is in partitions or was deleted
+	restored   meta.Restoration
 }
 
 // topic holds what is fixed when a topic is created.
 type topic struct {
 	name        string
 	id          meta.Topic
+	nonce       uint64
 	design      replica.Design
 	policy      replica.Policy
 	compactOnly bool
@@ -56,14 +58,19 @@ func (c *catalog) numbered(id op.Partition) *partition {
 // run yet, so that those which the cluster has deleted can be removed. It finds them by their
 // directories and in the node's stored list of replicas.
 func (b *Broker) findUnsupervised() error {
-	b.unsupervised = map[op.Partition]bool{}
-	for id := range b.identity.get().Formatted {
-		b.unsupervised[id] = true
+	b.unsupervised, b.found = map[op.Partition]*owner{}, map[op.Partition]op.Incarnation{}
+	formatted := b.identity.get().Formatted
+	for id, i := range formatted {
+		b.unsupervised[id], b.found[id] = nil, i
 	}
 	names, err := b.disk.List(partitionsDir)
 	for _, name := range names {
-		if id, err := strconv.ParseUint(strings.TrimSuffix(name, "/"), 10, 32); err == nil {
-			b.unsupervised[op.Partition(id)] = true
+		if n, err := strconv.ParseUint(strings.TrimSuffix(name, "/"), 10, 32); err == nil {
+			id := op.Partition(n)
+			b.found[id] = formatted[id]
+			if b.unsupervised[id], err = b.readOwner(id); err != nil {
+				return err
+			}
 		}
 	}
 	return err
@@ -73,10 +80,14 @@ func (b *Broker) findUnsupervised() error {
 // starts a supervisor goroutine for each new partition, and tells the existing supervisors what has
 // changed. It does not wait for them.
 func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
+	if err := b.checkOwners(s); err != nil {
+		return err
+	}
 	if err := b.inheritReplicas(s, applied); err != nil {
 		return err
 	}
 	old, next := b.catalog.Load(), &catalog{topics: map[string]*topic{}, partitions: map[op.Partition]*partition{}, room: s.Room(), next: s.NextPartition()}
+	next.restored = s.Restored()
 	for _, state := range s.Topics() {
 		t := old.topic(state.Name)
 		created := t == nil || t.id != state.Topic
@@ -87,8 +98,9 @@ func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
 		for i, p := range t.partitions {
 			next.partitions[p.id] = p
 			base, _ := s.Choose(&state.Partitions[i])
-			p.follow(target{Partition: state.Partitions[i], applied: applied, nextBase: base})
+			p.follow(target{Partition: state.Partitions[i], applied: applied, nextBase: base, restored: next.restored})
 			if created {
+				p.owned = b.unsupervised[p.id] != nil
 				delete(b.unsupervised, p.id)
 				b.running.Go(p.supervise)
 			}
@@ -136,7 +148,7 @@ func (b *Broker) inheritReplicas(s *meta.State, applied op.Number) error {
 
 func (b *Broker) newTopic(s *meta.TopicState) *topic {
 	t := &topic{
-		name: s.Name, id: s.Topic, design: replica.Design(s.Spec.Design), compactOnly: s.Spec.CompactOnly, internal: s.Spec.Internal,
+		name: s.Name, id: s.Topic, nonce: s.Spec.Nonce, design: replica.Design(s.Spec.Design), compactOnly: s.Spec.CompactOnly, internal: s.Spec.Internal,
 		policy: replica.Policy{Messages: replica.Durability(s.Spec.Messages), Bookmarks: replica.Durability(s.Spec.Bookmarks)},
 	}
 	if !b.cfg.canKeep(t.policy) {

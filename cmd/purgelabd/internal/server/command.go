@@ -133,4 +133,12 @@ func (b *Broker) Ready(ctx context.Context) error {
 	return err
 }
 
+// awaitCaughtUp waits until this process has heard from a majority. Its error is an ErrNotReady.
+func (b *Broker) awaitCaughtUp(ctx context.Context) error {
+	if _, err := b.plane.until(ctx, func(planeStatus) bool { return b.caughtUp.Load() }); err != nil {
+		return fmt.Errorf("%w: it has not caught up with the cluster: %w", ErrNotReady, err)
+	}
+	return nil
+}
+
 func (b *Broker) ready(s planeStatus) bool { return s.leader != 0 && !s.joining && b.caughtUp.Load() }

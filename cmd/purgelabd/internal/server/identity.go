@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"purgelab/impl/meta"
 	"purgelab/impl/storage/framed"
 	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
@@ -37,9 +38,12 @@ type nodeRecord struct {
 	// Formatted is, for each partition, the latest incarnation that this node may have run. That
 	// replica is never formatted again, so that missing files are detected as data loss.
 	Formatted map[op.Partition]op.Incarnation `json:"formatted"`
-	// Applied is the metadata log index at which replica directories were last created or removed.
-	// After a restart, an older metadata state is not used.
+	// Applied is an op of the metadata log that this node has applied. It is updated before replica
+	// directories are created or removed, and otherwise within recordEvery. After a restart, an older
+	// metadata state is not used.
 	Applied op.Number `json:"applied,omitempty"`
+	// Restored is set from MarkRestored until the metadata plane has learned of that restore.
+	Restored *meta.Restoration `json:"restored,omitempty"`
 }
 
 // identity manages the file that stores this node's ID, its cluster and its list of replicas. It
@@ -52,10 +56,27 @@ type identity struct {
 
 // loadIdentity reads the node's identity file, or creates it in an unused data directory.
 func loadIdentity(fs vfs.FS, id, nodes int) (*identity, error) {
-	n, r := &identity{fs: fs}, &nodeRecord{}
+	n := &identity{fs: fs}
+	r, err := readNodeRecord(fs)
+	switch {
+	case err != nil:
+		return nil, err
+	case r == nil:
+		return n, n.create(id, nodes)
+	case r.ID != id || r.Nodes != nodes:
+		return nil, fmt.Errorf("the directory belongs to node %d of %d, but this is node %d of %d", r.ID, r.Nodes, id, nodes)
+	}
+	n.current.Store(r)
+	// A crash may have come between the rename of the record and the fsync of its directory.
+	return n, fs.SyncDir("broker.node.dirsync", ".")
+}
+
+// readNodeRecord returns nil if the data directory has no node record.
+func readNodeRecord(fs vfs.FS) (*nodeRecord, error) {
+	r := &nodeRecord{}
 	b, answer, err := record.Read(fs, nodeFile, record.Identity{})
 	if answer == record.Absent {
-		return n, n.create(id, nodes)
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err
@@ -67,12 +88,7 @@ func loadIdentity(fs vfs.FS, id, nodes int) (*identity, error) {
 	if err := json.Unmarshal(b, r); err != nil {
 		return nil, fmt.Errorf("%s: %w", nodeFile, err)
 	}
-	if r.ID != id || r.Nodes != nodes {
-		return nil, fmt.Errorf("the directory belongs to node %d of %d, but this is node %d of %d", r.ID, r.Nodes, id, nodes)
-	}
-	n.current.Store(r)
-	// A crash may have come between the rename of the record and the fsync of its directory.
-	return n, fs.SyncDir("broker.node.dirsync", ".")
+	return r, nil
 }
 
 func (n *identity) create(id, nodes int) error {

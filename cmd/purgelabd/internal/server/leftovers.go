@@ -126,9 +126,10 @@ func (b *Broker) Leftovers(ctx context.Context) ([]Leftover, error) {
 		return found[l.Name]
 	}
 	for id, p := range c.partitions {
-		for t := p.currentTarget(); t.Forced >= t.First; t.Forced-- {
-			if dir := b.replicaDir(id, t.Forced) + keptSuffix; !absent(dir) {
-				note(id, t.Forced).Directory = dir
+		t := p.currentTarget()
+		for i := range t.Earlier() {
+			if dir := b.replicaDir(id, i) + keptSuffix; i <= t.Forced && !absent(dir) {
+				note(id, i).Directory = dir
 			}
 		}
 	}
@@ -171,14 +172,15 @@ func (b *Broker) RemoveLeftover(ctx context.Context, name string) error {
 
 // refuseCollision returns an error if the database holds logs of a partition that the cluster does
 // not know, because a new partition could get the same ID and inherit them. Such logs exist only
-// after an operator has accepted a database that did not match the data directory.
+// if the metadata is older than the database, so one search that finds none is enough.
 func (b *Broker) refuseCollision(ctx context.Context) error {
-	if r := b.pairing.record.Load(); r == nil || !r.Overridden {
+	if !b.pairing.durable() || b.storeKnown.Load() {
 		return nil
 	}
 	all, err := b.Leftovers(ctx)
 	if at := slices.IndexFunc(all, func(l Leftover) bool { return l.Topic == "" }); at >= 0 {
 		return fmt.Errorf("%w: the store holds %s, of a partition that this cluster does not know; remove such leftovers first", ErrInvalid, all[at].Name)
 	}
+	b.storeKnown.Store(err == nil)
 	return err
 }

@@ -52,6 +52,9 @@ type control struct {
 type query struct {
 	Command *meta.Request `cbor:"1,keyasint,omitempty"`
 	Purge   *op.Request   `cbor:"2,keyasint,omitempty"`
+	// Settled asks only for result.Settled. Purge then has no intent, so a release that lacks this field
+	// refuses it as malformed.
+	Settled bool `cbor:"3,keyasint,omitempty"`
 }
 
 // result is the answer to a query, which is a request that a node forwards to a leader.
@@ -62,6 +65,8 @@ type result struct {
 	// Refused means that the query had no effect, and Unknown that it may have had one.
 	Refused bool `cbor:"4,keyasint,omitempty"`
 	Unknown bool `cbor:"5,keyasint,omitempty"`
+	// Settled is the highest intent that the partition has decided.
+	Settled op.Generation `cbor:"6,keyasint,omitempty"`
 }
 
 // remoteCalls tracks the queries between this node and others.
@@ -192,6 +197,9 @@ func (b *Broker) serve(ctx context.Context, q *query) result {
 	n := b.catalog.Load().numbered(q.Purge.Partition).running()
 	if n == nil {
 		return result{Refused: true}
+	}
+	if q.Settled {
+		return b.reportSettled(ctx, n)
 	}
 	a, err := n.Do(ctx, q.Purge)
 	return result{Purge: a.Reply, Op: a.Op, Refused: a.Reply.Code.Retriable(), Unknown: err != nil}

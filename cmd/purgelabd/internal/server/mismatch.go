@@ -68,7 +68,7 @@ func (b *Broker) openStore() (err error) {
 	case err != nil || !overridden || b.identity.get().Cluster == 0:
 		return err
 	case p.durable():
-		return p.adopt(b.ctx, true)
+		return p.adopt(b.ctx)
 	}
 	p.record.Store(nil)
 	return b.disk.Remove("broker.storage.remove", pairingFile)

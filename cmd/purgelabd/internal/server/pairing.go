@@ -57,8 +57,6 @@ type pairingRecord struct {
 	Kind    string `json:"kind"`
 	Current stamp  `json:"current"`
 	Next    stamp  `json:"next,omitzero"`
-	// Overridden is true if an operator has ever accepted a mismatch.
-	Overridden bool `json:"overridden,omitempty"`
 }
 
 func (r *pairingRecord) knows(s stamp) bool { return s == r.Current || s == r.Next && s != stamp{} }
@@ -137,12 +135,12 @@ func tolerable(err error) bool {
 // adopt accepts the configured database as the one that belongs to this data directory. It copies
 // the database's stamp (owner ID and change counter) into the directory, so that later checks find
 // them equal.
-func (p *pairing) adopt(ctx context.Context, overridden bool) error {
+func (p *pairing) adopt(ctx context.Context) error {
 	found, err := p.load(ctx, p.b.cfg.Store)
 	if err != nil {
 		return err
 	}
-	return p.save(pairingRecord{Version: pairingVersion, Kind: p.b.cfg.StoreKind, Current: found, Overridden: overridden})
+	return p.save(pairingRecord{Version: pairingVersion, Kind: p.b.cfg.StoreKind, Current: found})
 }
 
 // claim takes exclusive ownership of the message database, before any replica runs. It increments a
@@ -155,7 +153,7 @@ func (p *pairing) claim() (err error) {
 	}
 	ctx := p.b.ctx
 	if r := p.record.Load(); r == nil {
-		err = p.adopt(ctx, false)
+		err = p.adopt(ctx)
 	} else if r.Next != (stamp{}) {
 		err = p.raise(ctx) // commit the pending stamp first; a copy of the directory may have it too
 	}

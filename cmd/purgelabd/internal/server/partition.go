@@ -38,6 +38,7 @@ type target struct {
 	meta.Partition
 	applied  op.Number
 	nextBase meta.Source // the log that a forced incarnation would continue from
+	restored meta.Restoration
 }
 
 // partition supervises the local replica of one partition on a goroutine of its own, so that
@@ -49,8 +50,10 @@ type partition struct {
 	index int // within the topic
 	log   hclog.Logger
 	node  atomic.Pointer[node.Node] // nil while the replica is down
-	wake  chan struct{}
-	jobs  chan func(*target) // run on the supervisor
+	// restoring is true while the incarnation is that of a backup. Its replica must serve nobody.
+	restoring atomic.Bool
+	wake      chan struct{}
+	jobs      chan func(*target) // run on the supervisor
 
 	mu      sync.Mutex
 	target  target
@@ -65,6 +68,7 @@ type partition struct {
 	// Only the supervisor goroutine uses these fields.
 	decisions host.Supervisor // decision logic shared with the simulator
 	retired   op.Incarnation  // the directories below this incarnation are removed
+	owned     bool            // the partition's directory names its topic
 	damaged   error           // the corruption that stopped the replica
 	givenUp   bool            // reopening cannot help before the process restarts
 	retry     time.Duration
@@ -89,6 +93,7 @@ func (p *partition) root() string { return p.b.partitionRoot(p.id) }
 func (p *partition) follow(t target) {
 	p.mu.Lock()
 	p.target = t
+	p.restoring.Store(p.topic.design != replica.ResetRecord && t.Incarnation < t.restored.Incarnation)
 	p.mu.Unlock()
 	signal(p.wake)
 }
@@ -195,6 +200,7 @@ func (p *partition) open(t *target) error {
 	if err != nil {
 		return err
 	}
+	p.recordOwner(t)
 	p.decisions = host.Supervisor{Incarnation: t.Incarnation}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -272,10 +278,13 @@ func (p *partition) backOff() {
 // from a copy of an earlier one's log, so retire must run only after that copy is complete. If an
 // operator ended an incarnation by force, its directory is kept for the operator instead.
 func (p *partition) retire(t *target) {
-	for p.retired = max(p.retired, t.First); p.retired < t.Incarnation; p.retired++ {
-		dir := p.b.replicaDir(p.id, p.retired)
+	for i := range t.Earlier() {
+		if i < p.retired {
+			break
+		}
+		dir := p.b.replicaDir(p.id, i)
 		var err error
-		if p.retired > t.Forced {
+		if i > t.Forced {
 			err = os.RemoveAll(dir)
 		} else if err = os.Rename(dir, dir+keptSuffix); err == nil {
 			p.log.Warn("keeping an incarnation that was ended by force until it is removed as a leftover", "directory", dir+keptSuffix)
@@ -285,6 +294,7 @@ func (p *partition) retire(t *target) {
 		}
 		signal(p.b.removed)
 	}
+	p.retired = t.Incarnation
 }
 
 // remove deletes the partition's files, and reports whether they are gone. It first records the

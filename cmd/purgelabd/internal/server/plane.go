@@ -3,7 +3,10 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"purgelab/impl/consensus"
@@ -25,6 +28,9 @@ const (
 type plane struct {
 	b     *Broker
 	inbox chan planeInput
+	// restoredAt is the op that tells the plane of this directory's restore, or the highest number until that is
+	// known. An older state is not used.
+	restoredAt atomic.Uint64
 
 	// Only the plane's goroutine uses these fields.
 	machine *meta.Machine
@@ -56,10 +62,14 @@ type planeStatus struct {
 }
 
 func newPlane(b *Broker) *plane {
-	return &plane{
+	p := &plane{
 		b: b, inbox: make(chan planeInput, planeInbox), waiting: map[uint64]chan<- meta.Answer{},
 		floor: b.identity.get().Applied, progress: make(chan struct{}), standings: map[op.Partition]meta.Local{},
 	}
+	if b.identity.get().Restored != nil {
+		p.restoredAt.Store(math.MaxUint64)
+	}
+	return p
 }
 
 func (p *plane) config(cluster uint64) meta.Config {
@@ -77,6 +87,12 @@ func (p *plane) open(damaged error) (err error) {
 	c.Damaged = damaged
 	if p.machine, err = meta.Open(c); err != nil {
 		return err
+	}
+	if lost := p.checkEnd(); lost != nil {
+		if err := p.machine.Close(); err != nil || len(c.Members) == 1 {
+			return errors.Join(lost, err)
+		}
+		return p.open(fmt.Errorf("%w: %w", corrupt.ErrCorrupt, lost))
 	}
 	if suspect := p.machine.Suspect(); suspect != nil {
 		c.Logger.Warn("metadata replica may have lost acknowledged writes, rejoining as a new member", "error", suspect)
@@ -170,7 +186,7 @@ func (p *plane) publish() error {
 	p.term = v.Term
 	was, _ := p.watch()
 	now := planeStatus{leader: v.Leader, applied: was.applied, joining: p.machine.Joining()}
-	if !now.joining && v.Applied >= p.floor {
+	if !now.joining && v.Applied >= max(p.floor, op.Number(p.restoredAt.Load())) {
 		if p.changed {
 			if err := p.b.reconcile(p.machine.State(), v.Applied); err != nil {
 				return err

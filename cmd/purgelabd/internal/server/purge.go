@@ -25,10 +25,13 @@ const purgerBit op.Session = 1 << 40
 // unique in the cluster.
 func (b *Broker) RegisterPurger(ctx context.Context) (op.Session, error) {
 	res, err := b.execute(ctx, meta.Request{Kind: meta.Register})
+	if err == nil {
+		err = b.awaitCatalog(ctx, res.Op)
+	}
 	if err != nil {
 		return 0, err
 	}
-	return res.Command.Session | purgerBit, nil
+	return (res.Command.Session | purgerBit) + b.catalog.Load().restored.SessionShift, nil
 }
 
 // executeAsPurger runs a metadata command, such as a topic purge, within a session that deduplicates
@@ -40,7 +43,12 @@ func (b *Broker) executeAsPurger(ctx context.Context, r meta.Request) (result, e
 		return b.executeOnce(ctx, r)
 	case r.Session == 0 || r.Sequence == 0:
 		return result{Command: meta.Reply{Code: op.BadRequest}}, nil
-	case r.Session&purgerBit == 0 || r.Session == purgerBit:
+	}
+	if err := b.awaitCaughtUp(ctx); err != nil {
+		return result{}, err
+	}
+	r.Session -= b.catalog.Load().restored.SessionShift
+	if r.Session&purgerBit == 0 || r.Session == purgerBit {
 		return result{Command: meta.Reply{Code: op.SessionExpired}}, nil
 	}
 	r.Session &^= purgerBit
@@ -52,6 +60,13 @@ func (b *Broker) purge(ctx context.Context, p *partition, req *op.Request) (repl
 	if req.Expected != nil && !p.topic.design.Agrees() {
 		// Each replica would test the condition at a different op.
 		return refusal(op.PolicyViolation), nil
+	}
+	if err := b.checkIntents(ctx, p); errors.Is(err, ErrUnknownTopic) {
+		return b.refuseUnknown(ctx, p.topic.name, p.index), nil
+	} else if errors.Is(err, ErrNotReady) {
+		return refusal(op.NotReady), nil
+	} else if err != nil {
+		return replica.Answer{}, err
 	}
 	res, err := b.executeAsPurger(ctx, meta.Request{
 		Kind: meta.PurgePartition, Partition: p.id, Incarnation: req.Incarnation, Expected: req.Expected,
@@ -90,9 +105,9 @@ func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Resu
 	}
 	wait := &op.Request{Kind: op.Purge, Intent: intent.Generation, Incarnation: req.Incarnation}
 	if p.topic.design.Agrees() {
-		// If the request has no condition, the leader takes the intent from it. But a client's retry
-		// may have dropped the original condition, so set a placeholder, which makes the leader wait
-		// for the intent from the metadata plane.
+		// If the request has no condition, the leader takes the intent from it. Only the metadata
+		// plane is sure to know the condition, so set a placeholder, which makes the leader wait for
+		// the intent from there.
 		wait.Expected = &op.Position{}
 	}
 	a, err := b.askPartition(ctx, p, wait, true)
@@ -105,10 +120,18 @@ func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Resu
 // askPartition sends a purge or a session registration to the partition's leader.
 func (b *Broker) askPartition(ctx context.Context, p *partition, req *op.Request, idempotent bool) (replica.Answer, error) {
 	req.Partition = p.id
+	res, err := b.askLeader(ctx, b.leaderOf(p), &query{Purge: req}, idempotent)
+	return replica.Answer{Reply: res.Purge, Leader: p.status().Leader, Op: res.Op}, err
+}
+
+var errDeleted = errors.New("the topic was deleted during the purge")
+
+// leaderOf returns a function that names the next node to ask as the leader of p.
+func (b *Broker) leaderOf(p *partition) func() (int, error) {
 	to := 0
-	leader := func() (int, error) {
+	return func() (int, error) {
 		if b.catalog.Load().numbered(p.id) == nil {
-			return 0, errors.New("the topic was deleted during the purge")
+			return 0, errDeleted
 		}
 		if known := p.status().Leader; known != 0 {
 			to = known
@@ -117,14 +140,12 @@ func (b *Broker) askPartition(ctx context.Context, p *partition, req *op.Request
 		}
 		return to, nil
 	}
-	res, err := b.askLeader(ctx, leader, &query{Purge: req}, idempotent)
-	return replica.Answer{Reply: res.Purge, Leader: to, Op: res.Op}, err
 }
 
 // PurgeTopic purges every partition of a topic, and returns the replies in partition order. It works
 // on any node. To make retries safe, pass a session opened by RegisterPurger and a sequence number;
-// otherwise pass 0 for both. ErrUnknownTopic and ErrNotReady mean that nothing was purged. Any other
-// error leaves the outcome unknown.
+// otherwise pass 0 for both. ErrUnknownTopic, ErrNotReady and ErrMetadataLost mean that nothing was purged.
+// Any other error leaves the outcome unknown.
 func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session, sequence op.Sequence) ([]op.Reply, error) {
 	t, err := b.findTopic(ctx, name, 0)
 	if err != nil {
@@ -149,6 +170,7 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 		default:
 			a, err = b.askPartition(ctx, p, &op.Request{Kind: op.Purge, Session: plan.Results[i].Session, Sequence: 1}, true)
 		}
+		p.numbering().toClient(&a.Reply)
 		replies[i] = a.Reply
 		return err
 	})
@@ -194,6 +216,10 @@ func (b *Broker) planPurge(ctx context.Context, t *topic, session op.Session, se
 	case t.compactOnly:
 		return meta.Reply{Code: op.PolicyViolation}, nil
 	case t.design.Intents():
+		err := t.askEach(ctx, func(ctx context.Context, _ int, p *partition) error { return b.checkIntents(ctx, p) })
+		if err != nil {
+			return meta.Reply{}, err
+		}
 	case session == 0 && sequence == 0:
 		return meta.Reply{}, nil
 	default:

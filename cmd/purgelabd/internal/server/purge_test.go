@@ -79,3 +79,46 @@ func TestRetryOfAnInterruptedTopicPurge(t *testing.T) {
 		})
 	}
 }
+
+// Every request of a purger's session is sent with the sequence number of every other.
+func TestPurgerRefusesARetryThatDiffers(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	b := c.node(1)
+	c.create(1, TopicConfig{Name: "a", Partitions: 2})
+	c.create(1, TopicConfig{Name: "b", Design: new(replica.Advance)})
+	c.create(1, TopicConfig{Name: "c"})
+	session, err := b.RegisterPurger(c.ctx)
+	require.NoError(t, err)
+	var requests []func(op.Sequence) op.Code
+	for _, x := range []struct {
+		index    int
+		expected *op.Position
+	}{{0, nil}, {1, nil}, {0, &op.Position{Incarnation: 1, Generation: 1}}, {0, &op.Position{Incarnation: 1, Generation: 2}}} {
+		requests = append(requests, func(n op.Sequence) op.Code {
+			return c.do("a", x.index, op.Request{Kind: op.Purge, Expected: x.expected, Session: session, Sequence: n}).Code
+		})
+	}
+	for _, name := range []string{"b", "a"} {
+		requests = append(requests, func(n op.Sequence) op.Code {
+			replies, err := b.PurgeTopic(c.ctx, name, session, n)
+			require.NoError(t, err)
+			return replies[0].Code
+		})
+	}
+	requests = append(requests, func(n op.Sequence) op.Code {
+		code, err := b.DeleteTopicOnce(c.ctx, "c", session, n)
+		require.NoError(t, err)
+		return code
+	})
+	for i, original := range requests {
+		n := op.Sequence(i + 1)
+		require.Equal(t, op.OK, original(n), "request %d", i)
+		for j, other := range requests {
+			want := map[bool]op.Code{true: op.OK, false: op.StaleSequence}[i == j]
+			require.Equal(t, want, other(n), "request %d after %d", j, i)
+		}
+		code, err := b.DeleteTopicOnce(c.ctx, "a", session, n)
+		require.NoError(t, err)
+		require.Equal(t, op.StaleSequence, code)
+	}
+}

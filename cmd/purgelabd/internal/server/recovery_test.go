@@ -104,7 +104,7 @@ func TestPowerLossStartsAnIncarnation(t *testing.T) {
 				require.Equal(t, []any{op.StaleIncarnation, op.Incarnation(2)}, []any{reply.Code, reply.Position.Incarnation})
 			}
 			for _, id := range c.ids() {
-				c.eventually("the old directory is removed", func() bool { return slices.Equal(c.entries(id, "partitions/0"), []string{"lock", "p0-i2"}) })
+				c.eventually("the old directory is removed", func() bool { return slices.Equal(c.entries(id, "partitions/0"), []string{"lock", "p0-i2", "topic"}) })
 			}
 			session := c.do("a", 0, op.Request{Kind: op.Register}).Session
 			require.Equal(t, op.NewSession(2, session.Op()), session, "no lost session can have had this number")

@@ -16,14 +16,16 @@ const lookupTimeout = 2 * time.Second
 
 // Call is a request that has been submitted to a partition. Wait returns its answer.
 type Call struct {
-	kind op.Kind
-	wait func(context.Context) (replica.Answer, error)
+	kind  op.Kind
+	shown numbering
+	wait  func(context.Context) (replica.Answer, error)
 }
 
 // Wait returns the answer. An error means that the outcome is unknown. Every Call must
 // be waited for exactly once.
 func (c *Call) Wait(ctx context.Context) (replica.Answer, error) {
 	a, err := c.wait(ctx)
+	c.shown.toClient(&a.Reply)
 	if c.kind == op.DeleteRecords && a.Reply.Code != op.OK {
 		a.Reply.Position.Offset = -1
 	}
@@ -51,6 +53,10 @@ func (b *Broker) Do(ctx context.Context, topic string, partition int, req *op.Re
 func (b *Broker) Submit(topic string, partition int, req *op.Request) *Call {
 	c, p := &Call{kind: req.Kind}, b.catalog.Load().partition(topic, partition)
 	n := p.running()
+	if p != nil {
+		c.shown = p.numbering()
+		req = c.shown.fromClient(req, req.Kind == op.Purge && p.topic.design.Intents())
+	}
 	switch {
 	case b.ctx.Err() != nil:
 		c.wait = func(context.Context) (replica.Answer, error) { return replica.Answer{}, ErrClosed }
@@ -58,6 +64,8 @@ func (b *Broker) Submit(topic string, partition int, req *op.Request) *Call {
 		c.wait = func(ctx context.Context) (replica.Answer, error) { return b.refuseUnknown(ctx, topic, partition), nil }
 	case p.topic.compactOnly && (req.Kind == op.Purge || req.Kind == op.DeleteRecords):
 		c.wait = refuse(op.PolicyViolation)
+	case c.shown.outdates(req):
+		c.wait = func(context.Context) (replica.Answer, error) { return p.refuseIncarnation(), nil }
 	case req.Kind == op.Purge && p.topic.design.Intents():
 		c.wait = func(ctx context.Context) (replica.Answer, error) { return b.purge(ctx, p, req) }
 	case n == nil && p.status().Error != "":
@@ -92,9 +100,9 @@ func (b *Broker) refuseUnknown(ctx context.Context, name string, index int) repl
 	return refusal(op.NotReady)
 }
 
-// running returns the partition's local replica, or nil if it is down. p may be nil.
+// running returns the partition's local replica, or nil if it is down or must not serve. p may be nil.
 func (p *partition) running() *node.Node {
-	if p == nil {
+	if p == nil || p.restoring.Load() {
 		return nil
 	}
 	return p.node.Load()

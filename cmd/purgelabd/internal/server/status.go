@@ -147,7 +147,7 @@ func (b *Broker) Route(name string, index int) (Route, bool) {
 	if p == nil {
 		return Route{}, false
 	}
-	return Route{p.topic.design, p.topic.compactOnly, p.currentTarget().Incarnation}, true
+	return Route{p.topic.design, p.topic.compactOnly, p.numbering().incarnation(p.currentTarget().Incarnation)}, true
 }
 
 func (b *Broker) describe(t *topic) Topic {
@@ -176,7 +176,7 @@ func (p *partition) status() Partition {
 		Generation: v.Facts.Generation, Start: v.Facts.Start, End: v.Facts.End, Applied: v.Facts.Applied, Committed: v.Committed,
 	}
 	if first := p.target.First; first > 0 && v.Incarnation >= first {
-		p.epoch = max(p.epoch, int32(min(v.Incarnation-first, 1<<(31-termBits)-1))<<termBits|int32(min(v.Term, 1<<termBits-1)))
+		p.epoch = max(p.epoch, int32(min(p.target.Preceding(v.Incarnation), 1<<(31-termBits)-1))<<termBits|int32(min(v.Term, 1<<termBits-1)))
 	}
 	s.Epoch = p.epoch
 	if n != nil && v.Incarnation == s.Incarnation {
@@ -198,13 +198,14 @@ func (p *partition) status() Partition {
 		s.State = p.stateOf(&v)
 	}
 	s.Founding = p.founding && s.State == Starting
+	s.Incarnation = numberingOf(p.topic, &p.target).incarnation(s.Incarnation)
 	return s
 }
 
 // stateOf returns the state of a running replica. The caller must hold p.mu.
 func (p *partition) stateOf(v *replica.View) string {
 	switch {
-	case v.Sealed:
+	case v.Sealed || p.restoring.Load():
 		return Sealed
 	case v.Copying:
 		return Copying

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -99,12 +100,17 @@ func (b *Broker) CreateTopic(ctx context.Context, c TopicConfig) (Topic, error) 
 	if err := b.checkPolicy(&c); err != nil {
 		return Topic{}, err
 	}
+	if !b.caughtUp.Load() {
+		if err := b.checkMetadata(ctx); err != nil {
+			return Topic{}, err
+		}
+	}
 	if err := b.refuseCollision(ctx); err != nil {
 		return Topic{}, err
 	}
 	res, err := b.executeOnce(ctx, meta.Request{Kind: meta.CreateTopic, Name: c.Name, Spec: &meta.TopicSpec{
 		Partitions: max(c.Partitions, 1), Design: uint8(*c.Design), CompactOnly: c.CompactOnly, Internal: c.Internal,
-		Messages: uint8(c.Policy.Messages), Bookmarks: uint8(c.Policy.Bookmarks),
+		Messages: uint8(c.Policy.Messages), Bookmarks: uint8(c.Policy.Bookmarks), Nonce: rand.Uint64() | 1,
 	}})
 	if err == nil {
 		err = b.awaitCatalog(ctx, res.Op)
