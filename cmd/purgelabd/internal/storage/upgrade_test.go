@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestUpgrade opens what the last release stored, and then follows docs/operations.md to back it up
-// and to restore it elsewhere.
+// TestUpgrade opens what the last release stored, and then copies it as docs/operations.md says,
+// to move it elsewhere.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases(t) {
