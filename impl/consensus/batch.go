@@ -98,6 +98,9 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 		b.Entries = n.entries
 		n.noteOwnTerm(b.Entries)
 	}
+	if k := len(b.Committed); k > 0 {
+		n.log.release(b.Committed[k-1].Op)
+	}
 	b.MustSync = b.State != nil && promises || b.After != nil || n.anyPersisted(b.Entries)
 	n.noteOffers(rd.Messages)
 	n.addCommit(rd.Messages)
@@ -127,6 +130,8 @@ func (n *Node) Advance() []Changed {
 		panic("consensus: Advance called without a batch")
 	}
 	n.out = false
+	clear(n.entries) // frees their data
+	n.entries = n.entries[:0]
 	changed := n.applyChanges()
 	n.raw.Advance(raft.Ready{}) // the argument is unused
 	if n.role == PreCandidate || n.role == Candidate {

@@ -114,6 +114,9 @@ func (n *Node) Tick() {
 		}
 		return
 	}
+	if n.leader == raft.None {
+		n.log.release(n.log.log.Last()) // nothing commits soon
+	}
 	n.timer.tick(n.role == Candidate && n.out)
 	// This comes first, because a campaign restarts the timer even if raft skips it, as it does for a learner.
 	if n.timer.elapsed >= n.election && n.role == Follower && n.leader != raft.None {

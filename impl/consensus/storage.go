@@ -16,6 +16,8 @@ import (
 const (
 	tailEntries = 1024
 	tailBytes   = 1 << 20
+	// evictedBytes bounds the evicted entries that the cache's array still refers to.
+	evictedBytes = tailBytes / 4
 )
 
 // entryOverhead is an upper bound on the bytes that encoding adds to an entry's data: up to 11 each
@@ -33,7 +35,10 @@ type storage struct {
 	tail  []*raftpb.Entry // consecutive, ending with the last op appended by this process
 	first uint64          // op of tail[0]
 	bytes int             // of tail, as the sum of cost
-	err   error           // the log's first error; raft panics on it
+	// evicted is the cost of the entries before tail in its array. Messages may alias them, so
+	// they cannot be cleared, and only a copy of tail frees them.
+	evicted int
+	err     error // the log's first error; raft panics on it
 }
 
 var _ raft.Storage = (*storage)(nil)
@@ -117,6 +122,9 @@ func (s *storage) extend(es []*raftpb.Entry) {
 		}
 		s.tail = s.tail[:keep:keep] // messages may alias the tail, so force append to copy it
 	}
+	if len(s.tail)+len(es) > cap(s.tail) {
+		s.evicted = 0
+	}
 	s.tail = append(s.tail, es...)
 	for _, e := range es {
 		s.bytes += cost(e)
@@ -126,10 +134,23 @@ func (s *storage) extend(es []*raftpb.Entry) {
 	}
 }
 
+// release evicts an entry that alone exceeds the cache, if its op is at most n. extend keeps such an
+// entry, so that its commit needs no read.
+func (s *storage) release(n op.Number) {
+	if s.bytes > tailBytes && op.Number(s.first) <= n {
+		s.drop()
+	}
+}
+
 // drop evicts the oldest cached entry.
 func (s *storage) drop() {
-	s.bytes -= cost(s.tail[0])
+	size := cost(s.tail[0])
+	s.bytes -= size
+	s.evicted += size
 	s.tail, s.first = s.tail[1:], s.first+1
+	if s.evicted > evictedBytes {
+		s.tail, s.evicted = append([]*raftpb.Entry(nil), s.tail...), 0
+	}
 }
 
 func (s *storage) failed(err error, format string, args ...any) error {

@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"math/rand/v2"
+	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3"
@@ -10,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"purgelab/impl/internal/raftlog"
+	"purgelab/model/op"
 )
 
 // The storage adapter behaves like raft's MemoryStorage after any sequence of appends, overwrites
@@ -101,5 +104,29 @@ func TestCostBoundsTheEncoding(t *testing.T) {
 	for _, n := range []int{0, 1, 127, 128, 1 << 14, 1 << 21} {
 		e := &raftpb.Entry{Type: confChangeType, Term: new(^uint64(0)), Index: new(^uint64(0)), Data: make([]byte, n)}
 		require.GreaterOrEqual(t, cost(e), proto.Size(e))
+	}
+}
+
+// The cache refers to little more than its limit, whatever the size of the entries that it has evicted.
+func TestEvictedEntriesAreFreed(t *testing.T) {
+	for _, size := range []int{100 << 10, 2 << 20} {
+		s := newStorage(&memLog{}, raftlog.State{}, Membership{})
+		var all []weak.Pointer[raftpb.Entry]
+		for i := range uint64(630) {
+			e := &raftpb.Entry{Index: new(2 + i), Term: new(uint64(1))}
+			if i >= 600 { // the small entries have made the array long
+				e.Data = make([]byte, size)
+				all = append(all, weak.Make(e))
+			}
+			s.extend([]*raftpb.Entry{e})
+			s.release(op.Number(2 + i))
+		}
+		runtime.GC()
+		kept := 0
+		for _, p := range all {
+			kept += len(p.Value().GetData())
+		}
+		require.LessOrEqual(t, kept, tailBytes+evictedBytes, "entries of %d bytes", size)
+		runtime.KeepAlive(s)
 	}
 }

@@ -13,7 +13,10 @@ type outbox struct {
 	cfg *Config
 }
 
+// begin empties the output. It clears the reused slices, which would keep entries and records in memory.
 func (o *outbox) begin(now int64) {
+	clear(o.Messages)
+	clear(o.Answers)
 	o.now, o.Output = now, Output{Messages: o.Messages[:0], Answers: o.Answers[:0]}
 }
 

@@ -149,6 +149,7 @@ func (q *reads) stepDown() {
 			q.answers.refuse(rd.token, op.NotLeader)
 		}
 	}
+	clear(q.active[len(kept):])
 	q.fresh, q.rounds, q.active = nil, nil, kept
 }
 
@@ -188,6 +189,7 @@ func (q *reads) step() error {
 			kept = append(kept, rd)
 		}
 	}
+	clear(q.active[len(kept):]) // frees the records of finished reads
 	q.active = kept
 	return nil
 }

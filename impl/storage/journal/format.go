@@ -94,6 +94,15 @@ func appendFrame(b []byte, sum uint32, inc op.Incarnation, seq, synced uint64, s
 // frameSum returns the checksum in the header of an encoded frame.
 func frameSum(b []byte) uint32 { return binary.LittleEndian.Uint32(b[8:]) }
 
+// frameBytes returns the size of a frame with a hard state and these entries.
+func frameBytes(entries []raftlog.Entry) int {
+	size := frameHeader + 1 + stateBytes + 4
+	for i := range entries {
+		size += entryHeader + len(entries[i].Data)
+	}
+	return size
+}
+
 // frame is a decoded frame. Its entries' data points into the read buffer.
 type frame struct {
 	seq, synced uint64

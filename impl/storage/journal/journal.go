@@ -83,9 +83,6 @@ const Bootstrap op.Number = 1
 // DefaultFileBytes is the default size at which a journal file is full and the next one begins.
 const DefaultFileBytes = 4 << 20
 
-// keptBuffer is the largest encoding buffer that is reused by the next Append.
-const keptBuffer = 2 << 20
-
 // Options configures Open.
 type Options struct {
 	FS       vfs.FS
@@ -150,6 +147,7 @@ type Journal struct {
 	idleTicks int // calls of Tick since the last frame, or since it last called Prove
 	failed    error
 	buf       []byte
+	spare     framed.Spare
 }
 
 var _ raftlog.Log = (*Journal)(nil)
@@ -204,6 +202,8 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 			return fmt.Errorf("journal: cannot append op %d: expected op %d", e.Op, entries[0].Op+op.Number(i))
 		}
 	}
+	j.buf = j.spare.Reserve(j.buf, frameBytes(entries))
+	defer func() { j.buf = j.spare.Trim(j.buf) }()
 	j.buf = appendFrame(j.buf[:0], j.sum, j.o.Identity.Incarnation, j.seq+1, j.syncedSeq, state, entries)
 	if j.file == nil || j.size > fileHeader && j.size+int64(len(j.buf)) > int64(j.o.FileBytes) {
 		if err := j.Roll(); err != nil {
@@ -228,9 +228,6 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 	}
 	for _, e := range entries {
 		j.cache(e)
-	}
-	if cap(j.buf) > keptBuffer {
-		j.buf = nil
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Limits of the cache of recent entries. When one is exceeded, half of the cache is evicted.
+// Limits of the cache of recent entries. While one is exceeded, half of the cache is evicted.
 const (
 	cacheEntries = 2048
 	cacheBytes   = 1 << 20
@@ -27,13 +27,14 @@ func (j *Journal) cache(e raftlog.Entry) {
 			for _, d := range j.tail[keep:] {
 				j.tailBytes -= len(d.Data)
 			}
+			clear(j.tail[keep:])
 			j.tail = j.tail[:keep]
 		}
 	}
 	j.tail = append(j.tail, e)
 	j.tailBytes += len(e.Data)
-	if len(j.tail) > cacheEntries || j.tailBytes > cacheBytes && len(j.tail) > 1 {
-		j.drop(len(j.tail) / 2)
+	for len(j.tail) > cacheEntries || j.tailBytes > cacheBytes {
+		j.drop(max(len(j.tail)/2, 1))
 	}
 }
 

@@ -15,10 +15,7 @@ type Batch struct{ b batch }
 // NewBatch encodes the messages of op n. seed is the initial value of the checksum, and ties the
 // batch to one log.
 func NewBatch(seed uint32, n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) Batch {
-	size := batchHeader
-	for _, p := range payloads {
-		size += 4 + len(p)
-	}
+	size := batchBytes(payloads)
 	b := appendBatch(make([]byte, 0, size), seed, n, base, ts, payloads)
 	return Batch{batch{op: n, base: base, ts: ts, count: len(payloads), size: int64(size), bytes: b, body: b[batchHeader:]}}
 }

@@ -111,6 +111,15 @@ type batch struct {
 
 func (b *batch) end() op.Offset { return b.base + op.Offset(b.count) }
 
+// batchBytes returns the size of the encoded batch of these payloads.
+func batchBytes(payloads []op.Payload) int {
+	size := batchHeader
+	for _, p := range payloads {
+		size += 4 + len(p)
+	}
+	return size
+}
+
 func appendBatch(b []byte, sum uint32, n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) []byte {
 	at := len(b)
 	b = append(b, make([]byte, batchHeader)...)

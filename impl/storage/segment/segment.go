@@ -62,6 +62,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
@@ -152,6 +153,7 @@ type Log struct {
 	newName bool // a name in the directory may not be durable
 	failed  error
 	buf     []byte
+	spare   framed.Spare
 
 	rollFailed bool // a file that begins at end may exist, although it is not among files
 }
@@ -172,7 +174,8 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	if l.failed != nil {
 		return l.failed
 	}
-	l.buf = appendBatch(l.buf[:0], l.sum, n, base, ts, payloads)
+	l.buf = appendBatch(l.spare.Reserve(l.buf, fileHeader+batchBytes(payloads)), l.sum, n, base, ts, payloads)
+	defer func() { l.buf = l.spare.Trim(l.buf) }()
 	if n <= l.lastOp {
 		return l.match(n)
 	}

@@ -20,12 +20,13 @@ type gathering struct {
 	limit int
 	which func(path string) bool
 	open  map[string][]*file
+	last  *file // the file that was created last, or nil
 }
 
 // New returns a file system that buffers up to limit appended bytes for each open file, if
 // which(path) is true. Only one handle of a file may write at a time.
 func New(fs vfs.FS, limit int, which func(path string) bool) vfs.FS {
-	return &gathering{fs, limit, which, map[string][]*file{}}
+	return &gathering{fs, limit, which, map[string][]*file{}, nil}
 }
 
 // Create implements vfs.FS.
@@ -34,7 +35,11 @@ func (g *gathering) Create(label vfs.Label, path string) (vfs.File, error) {
 	if err != nil || !g.which(path) {
 		return h, err
 	}
-	return g.add(path, h, 0), nil
+	if g.last != nil { // it is probably full, and needs no room to grow
+		g.last.buf = append([]byte(nil), g.last.buf...)
+	}
+	g.last = g.add(path, h, 0)
+	return g.last, nil
 }
 
 // Open implements vfs.FS.
@@ -56,7 +61,7 @@ func (g *gathering) Open(path string) (vfs.File, error) {
 	return g.add(path, h, size), nil
 }
 
-func (g *gathering) add(path string, h vfs.File, size int64) vfs.File {
+func (g *gathering) add(path string, h vfs.File, size int64) *file {
 	f := &file{File: h, g: g, path: path, at: size}
 	g.open[path] = append(g.open[path], f)
 	return f

@@ -195,6 +195,11 @@ func (d *Daemon) serve(name string, run, stop func() error) {
 
 // Run serves until ctx is done or the node fails, and then closes it.
 func (d *Daemon) Run(ctx context.Context) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if padding != nil { // the node has the process to itself, and the environment does not tune the collector
+		go d.limitHeap(ctx)
+	}
 	select {
 	case <-ctx.Done():
 	case <-d.Broker.Done():
