@@ -24,7 +24,11 @@ func (s *Server) append(c *call, topic string, partition int, request *op.Reques
 	if int64(last) <= now.Add(clockTolerance).UnixMilli() || !s.datedByProducer(c, topic, partition, last) {
 		return s.do(c, topic, partition, request)
 	}
-	if err := c.lease.Grow(len(c.body) + len(request.Payloads)*recordOverhead); err != nil {
+	size := 0
+	for _, p := range request.Payloads {
+		size += len(p) + recordOverhead
+	}
+	if err := c.lease.Grow(size); err != nil {
 		return replica.Answer{}, err
 	}
 	request.Original = replica.Fingerprint(request)

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -101,20 +102,63 @@ func TestSlowRequestsAreCutOff(t *testing.T) {
 	}
 }
 
+func appendOf(size int) string { return `{"payloads":["` + strings.Repeat("x", size) + `"]}` }
+
 func TestMemoryOverloadIsRetriable(t *testing.T) {
 	c := start(t, ``, "--request-memory", "2", "--request-timeout", "1m")
-	body := func(size int) string { return `{"payloads":["` + strings.Repeat("x", size) + `"]}` }
-	c.op("append", body(1<<20+1), 413, refused)
+	c.op("append", appendOf(1<<20+1), 413, refused)
 
 	// The server reserves memory for the bytes that arrive, not for those announced.
-	stalled := c.send(purgeHead + fmt.Sprintf("Content-Length: %d\r\n\r\n", 2<<20-100))
-	c.op("append", body(600<<10), 200, `{}`)
-	_, err := stalled.Write(make([]byte, 1<<20+1))
+	first := c.send(purgeHead + fmt.Sprintf("Content-Length: %d\r\n\r\n", 1<<20))
+	c.op("append", appendOf(600<<10), 200, `{}`)
+	_, err := first.Write(make([]byte, 600<<10))
 	require.NoError(t, err)
-	c.awaitMemory(func(n float64) bool { return n == 2<<20-100 })
-	c.check(c.try("POST "+partition+"append", strings.NewReader(body(1000)), nil), 503, overloaded)
-	stalled.Close()
-	c.op("append", body(1000), 200, `{"position":"i1:g0:1"}`)
+	c.awaitMemory(func(n float64) bool { return n >= 600<<10 })
+
+	// Two such uploads do not fit. The second is refused, unless the first has stalled by then.
+	second := c.send(purgeHead + fmt.Sprintf("Content-Length: %d\r\n\r\n", 1<<20))
+	go second.Write(make([]byte, 600<<10))
+	answers := make(chan *http.Response, 2)
+	for _, conn := range []net.Conn{first, second} {
+		go func() {
+			r, _ := http.ReadResponse(bufio.NewReader(conn), nil)
+			answers <- r
+		}()
+	}
+	r := <-answers
+	require.NotNil(t, r)
+	got := response{status: r.StatusCode}
+	require.NoError(t, json.NewDecoder(r.Body).Decode(&got.body))
+	c.check(got, 503, overloaded)
+	first.Close()
+	second.Close()
+	c.op("append", appendOf(600<<10), 200, `{"position":"i1:g0:1"}`)
+}
+
+func TestStalledUploadsDoNotStarveOthers(t *testing.T) {
+	const sent = 1<<20 + 1000
+	for name, head := range map[string]string{
+		"with a length": fmt.Sprintf("Content-Length: %d\r\n\r\n", 4<<20),
+		"chunked":       fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n", 4<<20),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := start(t, ``, "--request-memory", "8", "--request-timeout", "1h")
+			var stalled []net.Conn
+			for i := range 3 {
+				stalled = append(stalled, c.send(purgeHead+head+strings.Repeat(" ", sent)))
+				c.awaitMemory(func(n float64) bool { return int(n) >= (i+1)*sent })
+			}
+			require.Less(t, c.want("GET /status", ``, 200, `{}`)["request_memory"], 3.0*(sent+64<<10), "a client holds what it has sent")
+
+			for _, r := range [][2]string{{"append", appendOf(2000)}, {"poll", ``}, {"purge", `{}`}} {
+				c.check(c.try("POST "+partition+r[0], strings.NewReader(r[1]), nil), 200, `{}`)
+			}
+			time.Sleep(time.Second) // the uploads have stalled by then
+			c.op("append", appendOf(3<<20), 200, `{}`)
+			require.Equal(t, 503, c.statusOf(stalled[0]))
+		})
+	}
 }
 
 func TestTooManyConnectionsAreRefused(t *testing.T) {

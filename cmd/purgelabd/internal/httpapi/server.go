@@ -6,6 +6,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -150,7 +151,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, methods map[strin
 	defer c.lease.Release()
 	err := s.admit(r, methods)
 	if err == nil {
-		err = c.readBody()
+		err = c.readBody(w)
 	}
 	if err != nil {
 		w.Header().Set("Connection", "close") // the body may be unread
@@ -204,15 +205,14 @@ func (s *Server) knownHost(host string) bool {
 
 var errTooLarge = badRequest("the body exceeds the limit of %d MiB", MaxBodyBytes>>20).withStatus(http.StatusRequestEntityTooLarge)
 
-func (c *call) readBody() (err error) {
-	if c.ContentLength >= 0 {
-		c.body, err = c.lease.Read(c.Body, int(c.ContentLength))
+func (c *call) readBody(w http.ResponseWriter) (err error) {
+	if 0 <= c.ContentLength && c.ContentLength <= listen.FreeBytes {
+		c.body = make([]byte, c.ContentLength)
+		_, err = io.ReadFull(c.Body, c.body)
 	} else {
-		// A chunked body has no length, so endReader distinguishes its end from a broken connection.
-		body := &endReader{Reader: c.Body}
-		if c.body, err = c.lease.Read(body, MaxBodyBytes+1); body.ended {
-			err = nil
-		}
+		c.lease.Receiving(func() { _ = http.NewResponseController(w).SetReadDeadline(time.Now()) })
+		err = c.receive()
+		err = cmp.Or(c.lease.Received(), err)
 	}
 	switch {
 	case len(c.body) > MaxBodyBytes:
@@ -225,6 +225,20 @@ func (c *call) readBody() (err error) {
 		return badRequest("%s takes no body", c.Method)
 	}
 	return nil
+}
+
+// receive reads the body into memory of the budget.
+func (c *call) receive() (err error) {
+	if c.ContentLength >= 0 {
+		c.body, err = c.lease.Read(c.Body, int(c.ContentLength))
+		return err
+	}
+	// A chunked body has no length, so endReader distinguishes its end from a broken connection.
+	body := &endReader{Reader: c.Body}
+	if c.body, err = c.lease.Read(body, MaxBodyBytes+1); body.ended && !errors.Is(err, listen.ErrOverloaded) {
+		return nil
+	}
+	return err
 }
 
 // endReader notes whether its reader returned io.EOF.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/cmd/purgelabd/internal/group"
+	"purgelab/cmd/purgelabd/internal/listen"
 )
 
 const (
@@ -31,6 +32,9 @@ type conn struct {
 	*Server
 	socket net.Conn
 	ctx    context.Context // ends when the socket is closed
+	// memory has the leases of the requests, and disconnect closes the socket when the budget takes them back.
+	memory     *listen.Client
+	disconnect func()
 	// reading ends when the client has stopped sending, which ends its long poll.
 	reading    context.Context
 	queue      chan *request
@@ -43,12 +47,18 @@ type conn struct {
 }
 
 func (s *Server) serveConn(ctx context.Context, socket net.Conn) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	context.AfterFunc(ctx, func() { socket.Close() })
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	context.AfterFunc(ctx, func() {
+		if err := context.Cause(ctx); errors.Is(err, listen.ErrEvicted) {
+			s.log.Info("closing connection", "client", socket.RemoteAddr(), "error", err)
+		}
+		socket.Close()
+	})
 	reading, stopReading := context.WithCancel(ctx)
 	c := &conn{
 		Server: s, socket: socket, ctx: ctx, reading: reading,
+		memory: s.budget.Client(), disconnect: func() { cancel(listen.ErrEvicted) },
 		queue: make(chan *request, maxInFlight), afterFailure: map[partition]sequence{},
 	}
 	go func() {
@@ -59,7 +69,7 @@ func (s *Server) serveConn(ctx context.Context, socket net.Conn) {
 	for r := range c.queue {
 		if err := c.respond(r); err != nil {
 			c.logClose(err)
-			cancel()
+			cancel(nil)
 		}
 		r.lease.Release()
 		c.unanswered.Done()
@@ -122,7 +132,7 @@ func (c *conn) respond(r *request) error {
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 	c.socket.SetWriteDeadline(time.Now().Add(c.transferTimeout))
 	r.dropRecords(resp, len(out))
-	r.lease.Sending(func() { c.socket.SetWriteDeadline(time.Now()) })
+	r.lease.Sending(c.disconnect)
 	if _, err := c.socket.Write(out); err != nil {
 		return fmt.Errorf("write the response to %s: %w", r.key.Name(), err)
 	}

@@ -98,7 +98,7 @@ func FuzzProduce(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, version uint8, body []byte) {
 		want := kmsg.ProduceRequest{Version: int16(version % 9)}
-		got, err := readProduce(&frame{in: bufio.NewReader(bytes.NewReader(body)), budget: listen.NewBudget(64 << 20), lease: newLease(), left: len(body)}, want.Version)
+		got, err := readProduce(&frame{in: bufio.NewReader(bytes.NewReader(body)), lease: newLease(), left: len(body)}, want.Version)
 		if err != nil || want.ReadFrom(body) != nil { // kmsg also refuses a null topic
 			return
 		}
@@ -127,6 +127,7 @@ func FuzzRequest(f *testing.F) {
 			return // it would need a broker; see FuzzProduce
 		}
 		c := &conn{Server: New(Config{Budget: listen.NewBudget(1 << 20)})}
+		c.memory = c.budget.Client()
 		if r, err := c.accept(bufio.NewReader(bytes.NewReader(raw))); err == nil {
 			r.lease.Release()
 		}

@@ -65,7 +65,7 @@ func readProduce(f *frame, version int16) (*produceRequest, error) {
 	if f.err == nil && f.left > 0 {
 		f.err = fmt.Errorf("malformed Produce request: %d bytes follow its last field", f.left)
 	}
-	return req, f.err
+	return req, f.end()
 }
 
 // produce reads a Produce request and submits its batches.

@@ -2,6 +2,7 @@ package kafkaapi
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,9 +22,6 @@ import (
 const (
 	maxProduceBytes = 100 << 20 // of a Produce request, as in Kafka
 	maxRequestBytes = 256 << 10 // of any other request, and of a Produce without its batches
-	// freeBytes of each request are not charged to the budget, so that an overloaded server
-	// can still decode a request and refuse it.
-	freeBytes = 1 << 10
 	// expansion bounds the memory per byte of a request: kmsg allocates a struct for each
 	// element that an array announces, and an element can take a single byte.
 	expansion = 128
@@ -95,13 +93,14 @@ type request struct {
 // accept reads one Kafka request from the connection. The appends of a Produce request are started at
 // once.
 func (c *conn) accept(in *bufio.Reader) (*request, error) {
-	r := &request{conn: c, began: time.Now(), lease: c.budget.Lease(), sync: sync.OnceValue(c.catchUp)}
+	r := &request{conn: c, began: time.Now(), lease: c.memory.Lease(), sync: sync.OnceValue(c.catchUp)}
 	defer func() {
 		if r.complete == nil {
 			r.lease.Release()
 		}
 	}()
-	f := &frame{in: in, budget: c.budget, lease: r.lease, left: 4}
+	r.lease.Receiving(c.disconnect)
+	f := &frame{in: in, lease: r.lease, left: 4}
 	f.left = int(f.int32())
 	size := f.left
 	r.key, r.version, r.correlation = kmsg.Key(f.int16()), f.int16(), f.int32()
@@ -119,8 +118,8 @@ func (c *conn) accept(in *bufio.Reader) (*request, error) {
 		return r, r.produce(f)
 	}
 	body := f.bytes(f.left)
-	if f.err != nil {
-		return nil, f.err
+	if err := f.end(); err != nil {
+		return nil, err
 	}
 	if r.key == kmsg.ApiVersions {
 		r.complete = r.apiVersions // the body only names the client
@@ -175,12 +174,11 @@ var errTruncated = errors.New("malformed request: a field extends beyond its end
 // frame reads the fields of one request from the connection. After an error, it returns
 // zero values.
 type frame struct {
-	in     *bufio.Reader
-	budget *listen.Budget
-	lease  *listen.Lease // of the request
-	left   int           // bytes that are not read yet
-	read   int           // bytes read, other than record batches
-	err    error
+	in    *bufio.Reader
+	lease *listen.Lease // of the request
+	left  int           // bytes that are not read yet
+	read  int           // bytes read, other than record batches
+	err   error
 }
 
 // take subtracts n from the number of unread bytes in the request, before the caller reads them. It
@@ -206,11 +204,14 @@ func (f *frame) bytes(n int) (b []byte) {
 	switch {
 	case f.read > maxRequestBytes:
 		f.err = fmt.Errorf("the request has more than %d bytes besides record batches", maxRequestBytes)
-	case f.read <= freeBytes:
+	case f.read <= listen.FreeBytes:
 		b = make([]byte, n)
 		_, f.err = io.ReadFull(f.in, b)
 	default:
-		if b, f.err = f.lease.Read(f.in, n); f.err == nil {
+		if b, f.err = f.lease.Read(f.in, n); f.left == 0 {
+			f.err = f.end()
+		}
+		if f.err == nil {
 			f.err = f.lease.Grow(n * expansion)
 		}
 	}
@@ -219,6 +220,9 @@ func (f *frame) bytes(n int) (b []byte) {
 	}
 	return b
 }
+
+// end notes that the whole request has arrived, and returns the first error.
+func (f *frame) end() error { return cmp.Or(f.err, f.lease.Received()) }
 
 func (f *frame) int16() int16 { return (&kbin.Reader{Src: f.bytes(2)}).Int16() }
 func (f *frame) int32() int32 { return (&kbin.Reader{Src: f.bytes(4)}).Int32() }
@@ -240,15 +244,10 @@ func (f *frame) batch(header []byte) (b []byte, refusal error) {
 		_, f.err = f.in.Discard(n)
 		return nil, errBatchTooLarge
 	}
-	// Read under a separate lease, so that a refused batch frees its memory for the next batch.
-	partial := f.budget.Lease()
-	b, err := partial.Read(f.in, n)
-	partial.Release()
-	if err == nil {
-		err = f.lease.Grow(n)
-	}
+	rest := &io.LimitedReader{R: f.in, N: int64(n)}
+	b, err := f.lease.Read(rest, n)
 	if errors.Is(err, listen.ErrOverloaded) {
-		_, f.err = f.in.Discard(n - len(b))
+		_, f.err = f.in.Discard(int(rest.N))
 		return nil, err
 	}
 	f.err = err

@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -52,4 +53,60 @@ func TestSpareBytesLeaveRoomForOthers(t *testing.T) {
 	require.InDelta(t, limit/16, sizes[0], record)
 	require.Greater(t, sizes[12], sizes[0]/4)
 	require.NoError(t, budget.Lease().Grow(limit/4))
+}
+
+// upload returns the lease of a request of which sent bytes have arrived, and a flag that its eviction sets.
+func upload(t *testing.T, c *Client, sent int) (*Lease, *bool) {
+	l, aborted := c.Lease(), new(false)
+	l.Receiving(func() { *aborted = true })
+	_, err := l.Read(bytes.NewReader(make([]byte, sent)), sent)
+	require.NoError(t, err)
+	return l, aborted
+}
+
+func TestUploadsLeaveRoomAndCannotBlockEachOther(t *testing.T) {
+	const mib = 1 << 20
+	budget, now := NewBudget(8*mib), time.Now()
+	budget.now = func() time.Time { return now }
+	more := func(l *Lease, n int) error {
+		_, err := l.Read(bytes.NewReader(make([]byte, n)), n)
+		return err
+	}
+	steady, steadyAborted := upload(t, budget.Client(), mib)
+	trickling, tricklingAborted := upload(t, budget.Client(), 2*mib)
+	late, _ := upload(t, budget.Client(), 0)
+	require.ErrorIs(t, more(late, 2*mib), ErrOverloaded)
+	require.EqualValues(t, 3*mib, budget.Used(), "a refused upload holds nothing")
+	complete := budget.Lease()
+	require.NoError(t, complete.Grow(4*mib))
+	complete.Release()
+
+	now = now.Add(stalled)
+	require.NoError(t, more(steady, progressBytes))
+	require.NoError(t, more(trickling, 100))
+	require.NoError(t, more(late, 2*mib))
+	require.Equal(t, []bool{false, true}, []bool{*steadyAborted, *tricklingAborted})
+	require.ErrorIs(t, trickling.Received(), ErrEvicted)
+	require.NoError(t, steady.Received())
+	for _, l := range []*Lease{steady, trickling, late} {
+		l.Release()
+	}
+	require.Zero(t, budget.usage)
+}
+
+func TestRequestsBehindAnUnreadResponseAreEvictedWithIt(t *testing.T) {
+	budget, now := NewBudget(100), time.Now()
+	budget.now = func() time.Time { return now }
+	client, aborted := budget.Client(), false
+	first, queued := client.Lease(), client.Lease()
+	require.NoError(t, queued.Grow(90))
+	first.Sending(func() { aborted = true })
+
+	now = now.Add(stalled)
+	require.NoError(t, budget.Lease().Grow(50))
+	require.True(t, aborted)
+	require.ErrorIs(t, queued.Grow(1), ErrEvicted)
+	first.Release()
+	queued.Release()
+	require.EqualValues(t, 50, budget.Used())
 }

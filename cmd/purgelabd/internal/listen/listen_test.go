@@ -72,7 +72,7 @@ func TestLeaseGrowsWithTheBytesReceived(t *testing.T) {
 	got, err := stalled.Read(strings.NewReader("abc"), 1<<30)
 	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
 	require.Equal(t, "abc", string(got))
-	require.EqualValues(t, firstRead, budget.Used())
+	require.EqualValues(t, len(got), budget.Used())
 
 	data := bytes.Repeat([]byte("0123456789"), 10<<10)
 	large := budget.Lease()
