@@ -5,6 +5,7 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/replica"
+	"purgelab/model/op"
 )
 
 // State is the replica's state as the node published it after its last round of work. Reading it
@@ -54,6 +55,16 @@ func (n *Node) Watch() (State, <-chan struct{}) {
 		o.changed = make(chan struct{})
 	}
 	return o.state, o.changed
+}
+
+// EndOf is replica.Replica.EndOf. Unlike State, it waits for the node's current round of work.
+func (n *Node) EndOf(i op.Incarnation) (op.Offset, bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.ended || n.failed != nil {
+		return 0, false
+	}
+	return n.machine.EndOf(i)
 }
 
 // publish moves the replica's latest state and outputs to the outbox. n.mu must be held.

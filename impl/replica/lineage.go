@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"sort"
 
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/rules"
@@ -88,6 +89,19 @@ func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 		}
 	}
 	return true
+}
+
+// EndOf returns the offset up to which the current generation still has the messages of the earlier
+// incarnation i. It returns false until the replica has applied the log that it inherited.
+func (r *Replica) EndOf(i op.Incarnation) (op.Offset, bool) {
+	m := r.member()
+	if m == nil || m.ops.current != m.ops.own {
+		return 0, false
+	}
+	f := m.eng.Facts()
+	return op.Offset(sort.Search(int(f.End), func(offset int) bool {
+		return !m.ops.stillValid(op.Position{Incarnation: i, Generation: f.Generation, Offset: op.Offset(offset)}, f.Generation)
+	})), true
 }
 
 // open loads the log that the incarnation has inherited from the previous one.

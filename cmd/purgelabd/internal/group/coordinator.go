@@ -6,7 +6,7 @@
 //
 //	c := New(nonce)
 //	c.Replay(offset, payload)   for each record of the offsets topic
-//	c.Start(end, now)
+//	c.Start(end, now); c.SetEpochs(epochEnd)
 //	for {
 //		c.SetTopics(topics); c.Step(request)...; c.Tick(now)
 //		out := c.Ready()
@@ -95,6 +95,10 @@ type Topic struct {
 	Partitions int32
 }
 
+// EpochEnd returns the offset up to which a partition still has the records of a leader epoch, or false if
+// that is not known yet. The epochs of a deleted topic end at 0.
+type EpochEnd func(topic string, index, epoch int32) (int64, bool)
+
 // Coordinator is the state machine of all Kafka consumer groups and their committed offsets.
 type Coordinator struct {
 	groups map[string]*group
@@ -102,6 +106,8 @@ type Coordinator struct {
 	dirty  map[string]*group // the groups whose membership the next Ready records
 	topics map[string]Topic  // nil before the first SetTopics
 	now    Millis
+
+	epochEnd EpochEnd // nil before SetEpochs
 
 	nonce     string
 	memberIDs uint64 // number of member IDs issued
@@ -196,6 +202,10 @@ func (c *Coordinator) SetTopics(topics map[string]Topic) {
 		c.account(g)
 	}
 }
+
+// SetEpochs tells the coordinator where leader epochs end, so that it can refuse a committed offset
+// that would skip records of a later epoch.
+func (c *Coordinator) SetEpochs(end EpochEnd) { c.epochEnd = end }
 
 // Ready returns the log records and answers that the coordinator has produced since the last call.
 func (c *Coordinator) Ready() Output {

@@ -253,3 +253,14 @@ func TestMembersAreBounded(t *testing.T) {
 	d.wait(session)
 	require.NoError(t, join("more"))
 }
+
+func TestOffsetsWaitUntilTheEndOfTheirEpochIsKnown(t *testing.T) {
+	d, known := newDriver(t), true
+	d.SetEpochs(func(string, int32, int32) (int64, bool) { return 10, known })
+	require.NoError(t, commitError(d.do(commitRequest("g", "", -1, 0, 10, ""))))
+	known = false
+	require.Equal(t, kerr.CoordinatorLoadInProgress, commitError(d.do(commitRequest("g", "", -1, 0, 5, ""))))
+	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, d.fetch("g", 0).ErrorCode)
+	known = true
+	require.EqualValues(t, 10, d.fetch("g", 0).Offset)
+}

@@ -74,12 +74,31 @@ func (c *Coordinator) commitOffsets(req *kmsg.OffsetCommitRequest, from *Connect
 		case req.Generation < 0 && c.carriesOldPosition(from, req.Group, topic):
 			return kerr.UnknownMemberID
 		}
-		return c.commit(req.Group, p, commit{offset: asked.Offset, leaderEpoch: asked.LeaderEpoch, metadata: orEmpty(asked.Metadata)})
+		next := commit{offset: asked.Offset, leaderEpoch: asked.LeaderEpoch, metadata: orEmpty(asked.Metadata)}
+		switch surviving, known := c.surviving(topic, p, next); {
+		case !known:
+			return kerr.CoordinatorLoadInProgress
+		case surviving < next.offset:
+			// Clients report this error and go on. They would repeat the commit after FENCED_LEADER_EPOCH or
+			// UNKNOWN_TOPIC_OR_PARTITION, and rejoin the group after ILLEGAL_GENERATION.
+			return kerr.OffsetOutOfRange
+		}
+		return c.commit(req.Group, p, next)
 	})
 	if g := c.groups[req.Group]; g != nil {
 		c.account(g)
 	}
 	return resp
+}
+
+// surviving returns a committed offset, lowered to the end of its leader epoch. Beyond that end, the consumer
+// has read records that are gone, and other records have their offsets. It returns false if the end is not known.
+func (c *Coordinator) surviving(topic string, p partition, at commit) (int64, bool) {
+	if at.leaderEpoch < 0 || at.offset <= 0 || c.epochEnd == nil {
+		return at.offset, true
+	}
+	end, known := c.epochEnd(topic, p.index, at.leaderEpoch)
+	return min(at.offset, end), known
 }
 
 // checkCommitter returns an error unless the sender may commit offsets. Members of the current
@@ -138,11 +157,19 @@ func (c *Coordinator) lookUp(name string, p partition) (found commit, ok bool) {
 	return found, ok
 }
 
-func (c *Coordinator) fetchOffsets(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+// fetchOffsets handles OffsetFetch. An epoch can end after a commit, and not every client checks that,
+// so the response has the surviving offsets.
+func (c *Coordinator) fetchOffsets(req *kmsg.OffsetFetchRequest) kmsg.Response {
+	undecided := false
 	find := func(topic string, index int32) (commit, bool) {
 		p, exists := c.resolve(topic, index)
 		found, ok := c.lookUp(req.Group, p)
-		return found, exists && ok
+		if !exists || !ok {
+			return found, false
+		}
+		found.offset, ok = c.surviving(topic, p, found)
+		undecided = undecided || !ok
+		return found, true
 	}
 	topics := req.Topics
 	if topics == nil { // all that the group has committed
@@ -158,7 +185,11 @@ func (c *Coordinator) fetchOffsets(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFet
 			}
 		}
 	}
-	return fetchResponse(topics, nil, find)
+	resp := fetchResponse(topics, nil, find)
+	if undecided {
+		return Refuse(req, kerr.CoordinatorLoadInProgress)
+	}
+	return resp
 }
 
 // deleteOffsets handles OffsetDelete, which spares the topics that members subscribe to.

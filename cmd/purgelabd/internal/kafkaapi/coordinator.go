@@ -182,6 +182,7 @@ func (c *coordinator) load(ctx context.Context) error {
 		return refuse(kerr.CoordinatorNotAvailable, "%v", err)
 	}
 	machine.Start(bounds.End, c.now())
+	machine.SetEpochs(c.epochEnd)
 	c.machine = machine
 	c.log.Info("coordinating groups", "records", bounds.End-bounds.Start)
 	return nil

@@ -17,7 +17,7 @@ import (
 //
 // A consumer keeps the epoch of its last record with its offset. When the epoch in the metadata rises, it
 // asks where the old epoch ends, and moves back to that offset (KIP-320). The epochs of a deleted topic
-// end at 0, so the consumer reads all of the successor.
+// end at 0, so the consumer reads all of the successor. A commit carries the epoch too, and is refused beyond its end.
 
 // noEpoch stands for the leader epoch in a request of a client that does not know it.
 const noEpoch = -1
@@ -25,6 +25,12 @@ const noEpoch = -1
 func epochOf(i op.Incarnation) int32 { return int32(i) - 1 }
 
 func incarnationOf(epoch int32) op.Incarnation { return op.Incarnation(epoch) + 1 }
+
+// epochEnd implements group.EpochEnd. Unlike endOf, it works on a node that does not lead the partition.
+func (s *Server) epochEnd(topic string, index, epoch int32) (int64, bool) {
+	end, known := s.broker.EndOf(topic, int(index), incarnationOf(epoch))
+	return int64(end), known
+}
 
 // resolveAt is resolve for a request that names the leader epoch that its sender knows.
 func (r *request) resolveAt(p partition, epoch int32) (target, error) {

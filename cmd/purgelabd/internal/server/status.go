@@ -2,6 +2,7 @@ package server
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"purgelab/impl/host"
@@ -148,6 +149,26 @@ func (b *Broker) Route(name string, index int) (Route, bool) {
 		return Route{}, false
 	}
 	return Route{p.topic.design, p.topic.compactOnly, p.numbering().incarnation(p.currentTarget().Incarnation)}, true
+}
+
+// EndOf returns the offset up to which a partition's log is still that of incarnation i. That is 0 for an
+// incarnation of a deleted topic, and the highest offset for one that has not ended. Any node can answer. It
+// returns false if the answer needs the local replica, and that has not caught up with the last incarnation.
+func (b *Broker) EndOf(name string, index int, i op.Incarnation) (op.Offset, bool) {
+	p := b.catalog.Load().partition(name, index)
+	if p == nil {
+		return 0, false
+	}
+	switch t, n := p.currentTarget(), p.running(); {
+	case i >= t.Incarnation:
+		return math.MaxInt64, true
+	case i < t.First:
+		return 0, true
+	case n == nil || n.State().View.Incarnation != t.Incarnation:
+		return 0, false
+	default:
+		return n.EndOf(i)
+	}
 }
 
 func (b *Broker) describe(t *topic) Topic {
