@@ -96,16 +96,16 @@ func numbered(registration map[string]any) string {
 func TestContract(t *testing.T) {
 	c := start(t, ``)
 	c.op("append", `{"payloads":["a","",{"base64":"/1BMRQEB"}]}`, 200, `{"code":"ok","position":"i1:g0:0"}`)
-	c.op("poll", `{"at":"i1:g0:1"}`, 200, `{"next":"i1:g0:3","records":[{"offset":1,"position":"i1:g0:1","payload":""},{"offset":2,"position":"i1:g0:2","payload":{"base64":"/1BMRQEB"}}]}`)
+	c.op("poll", `{"at":"i1:g0:1"}`, 200, `{"next":"i1:g0:+3","records":[{"offset":1,"position":"i1:g0:1","payload":""},{"offset":2,"position":"i1:g0:2","payload":{"base64":"/1BMRQEB"}}]}`)
 	c.op("poll", `{"key":"group-1","auto_commit":true,"max":1}`, 200, `{"records":[{"offset":0,"position":"i1:g0:0","payload":"a"}]}`)
 	c.op("get-bookmark", `{"key":"group-1"}`, 200, `{"found":true,"position":"i1:g0:0"}`)
 	c.op("delete-bookmark", `{"key":"consumer-1"}`, 404, `{"code":"not-found","effect":"none"}`)
 	c.op("store-bookmark", `{"key":"consumer-1","at":3}`, 409, `{"code":"invalid-offset","start":0,"end":3}`)
 	c.op("store-bookmark", `{"key":"consumer-1","at":2}`, 200, `{}`)
-	c.op("delete-records", `{"at":1}`, 200, `{"position":"i1:g0:1"}`)
+	c.op("delete-records", `{"at":1}`, 200, `{"position":"i1:g0:+1"}`)
 	c.op("poll", `{"at":0}`, 409, `{"code":"offset-out-of-range","start":1,"end":3}`)
-	c.op("list-offsets", `{"which":"timestamp","timestamp":0}`, 200, `{"position":"i1:g0:1"}`)
-	c.op("list-offsets", `{"which":"latest"}`, 200, `{"position":"i1:g0:3"}`)
+	c.op("list-offsets", `{"which":"timestamp","timestamp":0}`, 200, `{"position":"i1:g0:+1"}`)
+	c.op("list-offsets", `{"which":"latest"}`, 200, `{"position":"i1:g0:+3"}`)
 
 	once := `{"payloads":["b"],` + numbered(c.op("register", ``, 200, `{}`)) + `}`
 	c.op("append", once, 200, `{"position":"i1:g0:3"}`)
@@ -168,7 +168,7 @@ func TestTopics(t *testing.T) {
 	c.want("POST /topics/t/partitions/1/append", `{"payloads":["a"]}`, 200, `{}`)
 
 	purge := `{` + numbered(c.want("POST /register-purger", ``, 200, `{}`)) + `}`
-	c.want("POST /topics/t/purge", `{}`, 200, `{"partitions":[{"code":"ok","position":"i1:g0:0"},{"code":"ok","position":"i1:g0:1"}]}`)
+	c.want("POST /topics/t/purge", `{}`, 200, `{"partitions":[{"code":"ok","position":"i1:g0:+0"},{"code":"ok","position":"i1:g0:+1"}]}`)
 	c.want("PUT /topics/ordered", `{"partitions":2}`, 201, `{"design":"ordered"}`)
 	for _, position := range []string{"i1:g1:0", "i1:g1:1"} { // the retry purges nothing
 		c.want("POST /topics/ordered/purge", purge, 200, `{"partitions":[{"code":"ok","position":"i1:g1:0"},{"code":"ok","position":"i1:g1:0"}]}`)
@@ -188,8 +188,8 @@ func TestPollIsBoundedInBytes(t *testing.T) {
 	c := start(t, ``)
 	half := `"` + strings.Repeat("x", httpapi.MaxPollBytes/2) + `"`
 	c.op("append", `{"payloads":[`+strings.Repeat(half+",", 4)+half+`]}`, 200, `{}`)
-	c.op("poll", ``, 200, `{"next":"i1:g0:2"}`)
-	c.op("poll", `{"key":"group-1","auto_commit":true}`, 200, `{"next":"i1:g0:2"}`)
+	c.op("poll", ``, 200, `{"next":"i1:g0:+2"}`)
+	c.op("poll", `{"key":"group-1","auto_commit":true}`, 200, `{"next":"i1:g0:+2"}`)
 	c.op("get-bookmark", `{"key":"group-1"}`, 200, `{"position":"i1:g0:1"}`)
 }
 

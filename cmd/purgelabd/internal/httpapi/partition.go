@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -25,7 +26,7 @@ type reply struct {
 	End       *op.Offset    `json:"end,omitzero"`
 	Count     uint32        `json:"count,omitzero"` // number of records of a poll with the code "gone"
 	Records   *records      `json:"records,omitzero"`
-	Next      string        `json:"next,omitzero"` // the position after the records
+	Next      string        `json:"next,omitzero"` // the place after the records
 }
 
 // operate runs one operation, such as an append, a poll or a purge, on one partition.
@@ -39,13 +40,16 @@ func (s *Server) operate(c *call) (response, error) {
 		return nil, badRequest("unknown operation %s; expected one of %v", quote(c.PathValue("operation")), names).withStatus(http.StatusNotFound)
 	}
 	// Reserve memory for one copy of the payloads. Each is a JSON string, so the quotes bound their number.
-	if err := c.lease.Grow(len(c.body) + bytes.Count(c.body, []byte{'"'})/2*recordOverhead); err != nil {
-		return nil, err
+	if len(c.body) > listen.FreeBytes {
+		if err := c.lease.Grow(len(c.body) + bytes.Count(c.body, []byte{'"'})/2*recordOverhead); err != nil {
+			return nil, err
+		}
 	}
 	request, err := parseRequest(kind, c.body)
 	if err != nil {
 		return nil, err
 	}
+	c.body = nil // the log entry takes its place in the lease
 	topic, partition, err := c.partition()
 	if err == nil && request.Mutates() {
 		err = checkWritable(topic)
@@ -64,8 +68,8 @@ func (s *Server) operate(c *call) (response, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := newReply(&request.Request, &answer.Reply)
-	request.explainStale(&answer.Reply, &r.outcome)
+	r := s.newReply(&request.Request, &answer.Reply)
+	request.explain(&answer.Reply, &r.outcome)
 	if answer.Reply.Code == op.NotLeader {
 		s.redirect(c, r, answer.Leader)
 	}
@@ -105,7 +109,7 @@ func (s *Server) redirect(c *call, r *reply, leader int) {
 
 // newReply converts a replica's reply to the JSON response. It includes only the fields that
 // docs/contract.md defines for this kind of request and this result code.
-func newReply(request *op.Request, from *op.Reply) *reply {
+func (s *Server) newReply(request *op.Request, from *op.Reply) *reply {
 	r := &reply{outcome: outcomeOf(from.Code)}
 	switch from.Code {
 	case op.OK:
@@ -127,16 +131,28 @@ func newReply(request *op.Request, from *op.Reply) *reply {
 		next := from.Position
 		next.Offset += op.Offset(len(from.Records))
 		r.Records = &records{from.Position, from.Records}
-		r.Position, r.Next = from.Position.String(), next.String()
-	case op.GetBookmark, op.ListOffsets:
+		r.Position, r.Next = from.Position.String(), s.place(next)
+		if len(from.Records) == 0 {
+			r.Position = r.Next
+		}
+	case op.GetBookmark:
 		if r.Found = &from.Found; from.Found {
 			r.Position = from.Position.String()
+		}
+	case op.ListOffsets:
+		if r.Found = &from.Found; from.Found {
+			r.Position = s.place(from.Position)
 		}
 		if from.Found && request.Which == op.OffsetForTimestamp {
 			r.Timestamp = &from.Timestamp
 		}
-	case op.DeleteRecords, op.Purge:
-		r.Position = from.Position.String()
+	case op.DeleteRecords:
+		r.Position = s.place(from.Position)
+	case op.Purge:
+		r.Position = from.Position.String() // names the new generation, which has no bookmarks
+		if from.Position.Generation == 0 {  // the design advance only moves the start
+			r.Position = s.place(from.Position)
+		}
 	}
 	return r
 }

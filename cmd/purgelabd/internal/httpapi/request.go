@@ -20,6 +20,7 @@ var errEmptyPurge = badRequest("a purge needs a body; send {} for an uncondition
 type request struct {
 	op.Request
 	plainOffset bool // At was sent as an offset alone
+	beforeFirst bool // At was sent as the place before offset 0
 }
 
 // parseRequest parses the JSON body of a partition operation, such as an append or a poll. It refuses

@@ -26,6 +26,8 @@ var validRequests = []struct {
 	{`{"timestamp":0}`, op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Max: 100}},
 	{`{"key":"group-3","auto_commit":true,"reset":"error"}`, op.Request{Kind: op.Poll, Key: op.Key{Kind: op.Group, ID: 3}, AutoCommit: true, Reset: op.Fail, Max: 100}},
 	{`{"at":"i2:g3:4"}`, op.Request{Kind: op.DeleteRecords, At: op.Position{Incarnation: 2, Generation: 3, Offset: 4}}},
+	{`{"at":"i2:g3:+4"}`, op.Request{Kind: op.DeleteRecords, At: op.Position{Incarnation: 2, Generation: 3, Offset: 4}}},
+	{`{"key":"group-3","at":"i2:g3:+4"}`, op.Request{Kind: op.StoreBookmark, Key: op.Key{Kind: op.Group, ID: 3}, At: op.Position{Incarnation: 2, Generation: 3, Offset: 3}}},
 	{`{"at":-1}`, op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: -1}, Bare: true}},
 	{`{"which":"timestamp","timestamp":9}`, op.Request{Kind: op.ListOffsets, Which: op.OffsetForTimestamp, Timestamp: 9}},
 }
@@ -49,6 +51,8 @@ var invalidRequests = []struct {
 	{op.Purge, `{"session":1}`, "session and sequence go together"},
 	{op.DeleteRecords, `{}`, "needs the field at"},
 	{op.DeleteRecords, `{"at":"i1:g0:-1"}`, "comes from a refusal"},
+	{op.DeleteRecords, `{"at":"i1:g0:+-1"}`, "expected a position"},
+	{op.DeleteRecords, `{"at":"i1:g+0:1"}`, "expected a position"},
 	{op.DeleteRecords, `{"at":1.5}`, "expected a whole number"},
 	{op.DeleteRecords, `{"at":9223372036854775808}`, "expected a whole number"},
 	{op.Append, `{"payloads":[]}`, "at least one message"},

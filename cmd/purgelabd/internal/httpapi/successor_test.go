@@ -60,12 +60,12 @@ func TestRetriedPurgeOfAnAdvanceTopicKeepsFreshMessages(t *testing.T) {
 	session := c.want("POST /register-purger", ``, 200, `{}`)["session"]
 	purge := func(sequence int) string { return fmt.Sprintf(`{"session":%.0f,"sequence":%d}`, session, sequence) }
 	for i, n := range cluster.Nodes {
-		client{t, n.HTTP}.want("POST /topics/t/purge", purge(1), 200, `{"partitions":[{"code":"ok","position":"i1:g0:1"},{"code":"ok","position":"i1:g0:0"}]}`)
-		c.op("list-offsets", `{"which":"earliest"}`, 200, `{"position":"i1:g0:1"}`)
+		client{t, n.HTTP}.want("POST /topics/t/purge", purge(1), 200, `{"partitions":[{"code":"ok","position":"i1:g0:+1"},{"code":"ok","position":"i1:g0:+0"}]}`)
+		c.op("list-offsets", `{"which":"earliest"}`, 200, `{"position":"i1:g0:+1"}`)
 		c.op("append", `{"payloads":["fresh"]}`, 200, fmt.Sprintf(`{"position":"i1:g0:%d"}`, i+1))
 	}
 	c.want("DELETE /topics/t", purge(1), 409, `{"code":"stale-sequence"}`)
-	c.want("POST /topics/t/purge", purge(2), 200, `{"partitions":[{"code":"ok","position":"i1:g0:4"},{"code":"ok","position":"i1:g0:0"}]}`)
+	c.want("POST /topics/t/purge", purge(2), 200, `{"partitions":[{"code":"ok","position":"i1:g0:+4"},{"code":"ok","position":"i1:g0:+0"}]}`)
 	c.want("POST /topics/t/purge", purge(1), 409, `{"code":"stale-sequence","effect":"none"}`)
 }
 

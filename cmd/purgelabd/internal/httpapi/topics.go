@@ -170,7 +170,7 @@ func (s *Server) purgeTopic(c *call) (response, error) {
 	}{outcome: success}
 	purged := false
 	for i := range replies {
-		p := newReply(request, &replies[i])
+		p := s.newReply(request, &replies[i])
 		r.Partitions = append(r.Partitions, p)
 		if replies[i].Code == op.OK {
 			purged = true

@@ -36,6 +36,8 @@ type Hello struct {
 	Founders []uint64
 	// HTTPAddr and KafkaAddr are the addresses that the sender advertises to clients.
 	HTTPAddr, KafkaAddr string
+	// Places says that the sender's HTTP API accepts a position such as "i1:g0:+3". Releases before 0.9.0 do not.
+	Places bool
 }
 
 func appendFrame(b, payload []byte) []byte {

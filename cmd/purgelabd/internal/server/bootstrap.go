@@ -26,7 +26,7 @@ func (b *Broker) hello() peer.Hello {
 	r := b.identity.get()
 	return peer.Hello{
 		From: r.ID, Nodes: r.Nodes, Cluster: r.Cluster, Disk: r.Disk, Founders: r.Founders,
-		HTTPAddr: b.cfg.HTTPAddr, KafkaAddr: b.cfg.KafkaAddr,
+		HTTPAddr: b.cfg.HTTPAddr, KafkaAddr: b.cfg.KafkaAddr, Places: true,
 	}
 }
 

@@ -61,6 +61,8 @@ type Node struct {
 	ID                  int
 	HTTPAddr, KafkaAddr string
 	Connected           bool
+	// RefusesPlaces is true if the node ran a release before 0.9.0 when it was last reached; see peer.Hello.
+	RefusesPlaces bool
 }
 
 // Status is one node's view of the cluster: its readiness, the nodes, the topics and its own disk
@@ -109,7 +111,7 @@ func (b *Broker) Nodes() []Node {
 		if i+1 == b.cfg.ID {
 			h, connected = b.hello(), true
 		}
-		nodes[i] = Node{ID: i + 1, HTTPAddr: h.HTTPAddr, KafkaAddr: h.KafkaAddr, Connected: connected}
+		nodes[i] = Node{ID: i + 1, HTTPAddr: h.HTTPAddr, KafkaAddr: h.KafkaAddr, Connected: connected, RefusesPlaces: h.From != 0 && !h.Places}
 	}
 	return nodes
 }
