@@ -53,7 +53,7 @@ func TestRetryThatTheServerRewritesIsAnswered(t *testing.T) {
 	numbered := c.register()
 	c.want("POST "+partition+"append", `{"payloads":["`+strings.Repeat("a", httpapi.MaxPollBytes)+`","b"]}`, 200, `{}`)
 	for range 2 {
-		c.want("POST "+partition+"poll", numbered(1, `"key":"consumer-1","auto_commit":true`), 200, `{"next":"i1:g0:1"}`)
+		c.want("POST "+partition+"poll", numbered(1, `"key":"consumer-1","auto_commit":true`), 200, `{"next":"i1:g0:+1"}`)
 	}
 	require.NoError(t, kafkaClient(t, n.Kafka).ProduceSync(t.Context(), &kgo.Record{Timestamp: time.Now().Add(50 * time.Minute)}).FirstErr())
 	for range 2 {
