@@ -156,7 +156,9 @@ func (p *partition) tend(t *target) {
 	}
 	state := n.State()
 	p.mu.Lock()
-	p.catchUp.look(&state.View)
+	if p.catchUp.look(&state.View, time.Now()) {
+		p.founding = false
+	}
 	p.mu.Unlock()
 	p.b.plane.stands(meta.Local{Partition: p.id, Incarnation: t.Incarnation, Standing: host.Standing(state.Standing)})
 	if host.HasBase(&state.View) {

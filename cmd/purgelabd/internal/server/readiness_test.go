@@ -2,6 +2,7 @@ package server
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -24,7 +25,7 @@ func TestCatchUp(t *testing.T) {
 	} {
 		v := replica.View{Member: x.member, Leader: x.leader, LeaderCommitted: x.committed}
 		v.Facts.Applied = x.applied
-		c.look(&v)
+		c.look(&v, time.Now())
 		require.Equal(t, x.reached, c.reached(&v), "look %d", i)
 	}
 }
@@ -32,12 +33,37 @@ func TestCatchUp(t *testing.T) {
 func TestFollowerServesOnceItHasCaughtUp(t *testing.T) {
 	var p partition
 	v := replica.View{Member: 1, Leader: 2, LeaderCommitted: 90, Serving: true}
-	p.catchUp.look(&v)
+	p.catchUp.look(&v, time.Now())
 	require.Equal(t, CatchingUp, p.stateOf(&v))
 
 	v.Facts.Applied = 90
-	p.catchUp.look(&v)
+	p.catchUp.look(&v, time.Now())
 	require.Equal(t, Serving, p.stateOf(&v))
+}
+
+func TestFollowerThatCannotFollowIsNotServing(t *testing.T) {
+	var p partition
+	now := time.Now()
+	for i, x := range []struct {
+		after              time.Duration
+		applied, committed op.Number
+		state              string
+	}{
+		{0, 69, 69, CatchingUp},
+		{time.Second, 69, 69, Serving},
+		{time.Hour, 69, 69, Serving}, // idle
+		{time.Second, 69, 85, Serving},
+		{time.Minute, 70, 85, Serving}, // slow
+		{stuckAfter - 1, 70, 85, Serving},
+		{1, 70, 85, CatchingUp},
+		{time.Second, 71, 85, CatchingUp},
+		{time.Second, 85, 85, Serving},
+	} {
+		v := replica.View{Member: 1, Leader: 2, LeaderCommitted: x.committed, Serving: true}
+		v.Facts.Applied, now = x.applied, now.Add(x.after)
+		p.catchUp.look(&v, now)
+		require.Equal(t, x.state, p.stateOf(&v), "look %d", i)
+	}
 }
 
 func TestOnlyServingReplicasAreReady(t *testing.T) {
