@@ -45,9 +45,10 @@ type baseCopy struct {
 
 	// The snapshot that a compacted base starts from; see base_snapshot.go.
 	pull         *transfer.Pull
-	pullFrom     int  // machine that sends it; 0 if none was chosen or it is local
-	pullTries    int  // unanswered requests to that machine
-	snapshotOnly bool // the base log is complete, but its snapshot belonged to a renounced member
+	parts        transfer.Assembly // of a large manifest
+	pullFrom     int               // machine that sends it; 0 if none was chosen or it is local
+	pullTries    int               // unanswered requests to that machine
+	snapshotOnly bool              // the base log is complete, but its snapshot belonged to a renounced member
 	haveSnapshot bool
 	pending      bool // the snapshot waits for the store
 }

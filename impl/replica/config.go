@@ -49,6 +49,8 @@ type Config struct {
 	CheckpointBytes int64
 	// Sessions limits the session table; the least recently used session is evicted.
 	Sessions int
+	// Bookmarks is the number of bookmarks at which a leader refuses new ones; 0 means MaxBookmarks.
+	Bookmarks int
 	// Evicted bounds the records of evicted producers; the zero value selects the server's bounds.
 	Evicted ProducerRetention
 	// Plane is true if a metadata plane delivers every intent. A conditional intent is
@@ -66,7 +68,8 @@ type Config struct {
 	// take other steps while the disk is busy.
 	SyncBeside bool
 	// PromptRemoval frees the space of deleted messages at once, also in an idle partition, in
-	// the last segment and in the journal; see removal.go.
+	// the last segment and in the journal; see removal.go. It also limits how long the journal holds
+	// any of their bytes; see erase.go.
 	PromptRemoval bool
 	// Space, if not nil, returns the free space of the disk; see fulldisk.go. It is called at each
 	// tick and for each append.
@@ -118,6 +121,8 @@ type TransferOptions struct {
 	// ChunkBytes is the size of a chunk, Window the number of chunks requested at a time,
 	// and Budget the number of bytes sent per tick.
 	ChunkBytes, Window, Budget int
+	// ManifestBytes is the size above which a manifest is sent in parts; 0 selects the default.
+	ManifestBytes int
 }
 
 // Volatile reports whether, under this configuration, a power loss of all replicas discards the

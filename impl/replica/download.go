@@ -62,11 +62,12 @@ type snapshotRoom interface {
 
 // fetch is the state of this replica's download of a snapshot that the leader has offered.
 type fetch struct {
-	from   uint64         // the member that made the offer
-	needed bool           // Raft has offered it, because the leader lacks the next op
-	delay  int            // ticks until the next request
-	tries  int            // requests since the last answer
-	pull   *transfer.Pull // nil until a manifest is accepted
+	from   uint64            // the member that made the offer
+	needed bool              // Raft has offered it, because the leader lacks the next op
+	delay  int               // ticks until the next request
+	tries  int               // requests since the last answer
+	pull   *transfer.Pull    // nil until a manifest is accepted
+	parts  transfer.Assembly // of a large manifest
 }
 
 // staged describes the partly downloaded snapshot in the staging directory. It outlives a download
@@ -101,7 +102,7 @@ func (d *download) bytesLeft() int64 {
 // requestMissing requests the offered snapshot's manifest, or its chunks that have not arrived.
 func (d *download) requestMissing() {
 	f := d.fetch
-	q := &transfer.Request{}
+	q := f.parts.Ask()
 	if f.pull != nil {
 		if q = f.pull.Ask(true); q == nil {
 			return // everything has arrived
@@ -175,17 +176,10 @@ func (d *download) receive(m *Message) error {
 			d.abandonStale()
 			d.request(m.Member, true)
 		}
+	case t.Part != nil && f.pull == nil:
+		return d.receivePart(t.Part)
 	case t.Offer != nil && f.pull == nil:
-		f.tries = 0
-		if err := t.CheckOffer(); err != nil {
-			return d.failed(err)
-		}
-		if err := d.room.checkRoomForSnapshot(t.Offer); err != nil {
-			return d.snapshotDoesNotFit(t.Offer, err)
-		}
-		if err := d.beginPull(t.Offer); err != nil {
-			return d.failed(err)
-		}
+		return d.receiveOffer(t)
 	case t.Chunk != nil && f.pull != nil:
 		if err := d.room.checkRoomForChunk(t.Chunk); err != nil {
 			return d.failed(err)
@@ -198,6 +192,36 @@ func (d *download) receive(m *Message) error {
 			f.tries = 0
 		}
 		d.requestNext()
+	}
+	return nil
+}
+
+// receivePart takes a part of a large manifest.
+func (d *download) receivePart(p *transfer.Part) error {
+	offer, stored, err := d.fetch.parts.Take(p)
+	switch {
+	case err != nil:
+		return d.failed(err)
+	case offer != nil:
+		return d.receiveOffer(offer)
+	case stored:
+		d.fetch.tries = 0
+		d.requestMissing()
+	}
+	return nil
+}
+
+// receiveOffer refuses a manifest, or begins to download its snapshot.
+func (d *download) receiveOffer(t *transfer.Message) error {
+	d.fetch.tries = 0
+	if err := t.CheckOffer(); err != nil {
+		return d.failed(err)
+	}
+	if err := d.room.checkRoomForSnapshot(t.Offer); err != nil {
+		return d.snapshotDoesNotFit(t.Offer, err)
+	}
+	if err := d.beginPull(t.Offer); err != nil {
+		return d.failed(err)
 	}
 	return nil
 }

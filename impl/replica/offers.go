@@ -34,10 +34,9 @@ type offers struct {
 	log      *logger
 	trace    *tracer
 
-	sender       *transfer.Sender // nil before the first request
-	generation   op.Generation    // of the latest offer
-	catchingUp   []catchUp
-	warnedTooBig bool // "too large" was logged since the last successful offer
+	sender     *transfer.Sender // nil before the first request
+	generation op.Generation    // of the latest offer
+	catchingUp []catchUp
 }
 
 // followerProgress is what offers needs of Raft; see consensus.Node.
@@ -140,7 +139,8 @@ func (o *offers) serve(from *Message, s *supplier) error {
 	o.progress.Fetching(member)
 	if o.sender == nil {
 		o.sender = transfer.NewSender(transfer.SenderOptions{
-			ChunkBytes: o.cfg.Transfer.ChunkBytes, Budget: o.cfg.Transfer.Budget, IdleTicks: idleTicks, Defects: o.cfg.Defects,
+			ChunkBytes: o.cfg.Transfer.ChunkBytes, ManifestBytes: o.cfg.Transfer.ManifestBytes, Budget: o.cfg.Transfer.Budget,
+			IdleTicks: idleTicks, Defects: o.cfg.Defects,
 		})
 	}
 	if q.Offer != 0 {
@@ -161,10 +161,10 @@ func (o *offers) serve(from *Message, s *supplier) error {
 		if m, err = o.sender.Offer(member, s.state, termOf); err != nil {
 			return o.cannotOffer(err)
 		}
-		o.warnedTooBig, o.generation = false, m.Point.Generation
+		o.generation = m.Point.Generation
 		o.trace.emit(observe.Event{Action: observe.OfferTransfer, Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary, Last: committed})
 	}
-	o.send(from.From, &transfer.Message{Offer: m, ID: m.ID()})
+	o.send(from.From, o.sender.Describe(member, q))
 	return nil
 }
 
@@ -183,11 +183,7 @@ func (o *offers) cannotOffer(err error) error {
 	if !refused && !errors.Is(err, engine.ErrNoPoint) {
 		return o.retry.after(err)
 	}
-	level := hclog.Debug
-	if reason == transfer.TooLarge && !o.warnedTooBig { // no member can catch up until it shrinks
-		level, o.warnedTooBig = hclog.Warn, true
-	}
-	o.log.failure(level, "cannot offer a snapshot", err)
+	o.log.failure(hclog.Debug, "cannot offer a snapshot", err)
 	if !refused {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 type Reason string
 
 // These are the reasons for refusing a snapshot transfer. The sender refuses with Suspect,
-// Recovering or Behind; Suspect means that it may have lost acknowledged writes. Either side can
-// refuse with TooLarge. The receiver refuses with all the others.
+// Recovering or Behind; Suspect means that it may have lost acknowledged writes. The receiver refuses
+// with the others. TooLarge is never returned, but stored results of sweeps count by position in Reasons.
 const (
 	Suspect    Reason = "suspect"
 	Recovering Reason = "recovering"
@@ -139,28 +139,8 @@ func (m *Message) CheckOffer() error {
 	return nil
 }
 
-// A snapshot's manifest is sent as one message, so its estimated size is limited to MaxManifest
-// bytes. The estimate counts pieceBytes per segment file, bookmarkBytes per bookmark, and the size
-// of the caller's extra data. A partition of 1 GiB in 16 KiB segments uses a quarter of the limit, and
-// the records of evicted producers at most half.
-const (
-	MaxManifest = 8 << 20
-
-	pieceBytes    = 33
-	bookmarkBytes = 64
-)
-
-// bytes estimates the size of the snapshot manifest, for comparison with the limit MaxManifest.
-func (m *Manifest) bytes() int {
-	p := &m.Point
-	return pieceBytes*len(p.Pieces) + bookmarkBytes*(len(p.Bookmarks)+len(p.Previous.Bookmarks)) + len(p.Extra)
-}
-
-// Check refuses a manifest that is too large, or contradicts itself.
+// Check refuses a manifest that contradicts itself.
 func (m *Manifest) Check() error {
-	if n := m.bytes(); n > MaxManifest {
-		return &Refusal{TooLarge, "manifest size in bytes", fmt.Sprintf("at most %d", MaxManifest), n}
-	}
 	if m.Term == 0 {
 		return &Refusal{Contradiction, fmt.Sprintf("term of op %d", m.Point.Applied), "at least 1", 0}
 	}

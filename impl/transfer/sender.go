@@ -22,6 +22,8 @@ type SenderOptions struct {
 	// ChunkBytes is the target size of a chunk; a single batch may exceed it. 0 means
 	// DefaultChunkBytes.
 	ChunkBytes int
+	// ManifestBytes is the size above which a manifest is sent in parts. 0 means DefaultManifestBytes.
+	ManifestBytes int
 	// Budget limits the bytes sent per tick to all receivers, to leave room for Raft's traffic.
 	// The last chunk may exceed it. 0 means no limit.
 	Budget int
@@ -50,6 +52,10 @@ type offer struct {
 	chunks  int // chunks requested but not yet sent
 	idle    int
 	waiting bool // a read from the engine's store is pending, until Wake
+
+	// Only for a manifest that is sent in parts.
+	encoded   []byte
+	described int64 // the highest byte at which a part has begun
 }
 
 func (x *offer) ready() bool { return x.chunks > 0 && !x.waiting }

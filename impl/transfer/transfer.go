@@ -15,7 +15,7 @@
 //
 // Sender and receiver are deterministic state machines, driven by ticks and messages. Messages
 // may be lost, repeated or delayed: the receiver accepts only the next chunk of the current
-// offer.
+// offer. A large manifest is sent in parts; see parts.go.
 //
 // # Data directories
 //
@@ -89,11 +89,15 @@ type Manifest struct {
 // Request asks the sender for consecutive chunks of a snapshot. A snapshot is a list of segment
 // files, or parts of them. The first chunk starts in the file at index Piece of that list, at byte
 // offset At. The chunks may continue into later files.
+//
+// If Offer is 0, it asks for a manifest instead. The receiver has the first At bytes of the one whose ID is Manifest.
 type Request struct {
 	Offer  uint64
 	Piece  int
 	At     int64
 	Chunks int
+
+	Manifest uint64 `cbor:",omitempty"`
 }
 
 // Chunk is the unit in which a snapshot's messages are sent. It holds whole message batches from
@@ -110,8 +114,8 @@ type Chunk struct {
 // Drop tells the receiver that a snapshot is no longer on offer.
 type Drop struct{ Offer uint64 }
 
-// Message is one message of the snapshot transfer protocol: an offer of a snapshot, a request for
-// chunks, a chunk, or the withdrawal of an offer. With an offer, ID is the manifest's hash as the
+// Message is one message of the snapshot transfer protocol: an offer of a snapshot, a part of a large offer,
+// a request, a chunk, or the withdrawal of an offer. With an offer, ID is the manifest's hash as the
 // sender computed it.
 type Message struct {
 	Offer   *Manifest
@@ -119,6 +123,7 @@ type Message struct {
 	Request *Request
 	Chunk   *Chunk
 	Drop    *Drop
+	Part    *Part `cbor:",omitempty"`
 }
 
 // Encode returns the manifest's encoding, which is the same on every replica with the same state.

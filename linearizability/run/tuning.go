@@ -64,7 +64,7 @@ func (p *parameter) values(s *Settings, earlier tuning) []int {
 //	stores            1: every machine keeps its messages in a store; 2: machines 1, 3 and 5 do
 //	store-failures    the percentage of store calls that fail or begin an outage; as many are slow
 //	keys              consumers and groups that have bookmarks (5)
-//	prompt-removal    1: a deletion frees the journal and the last segment at once, as in purgelabd
+//	prompt-removal    1: a deletion frees the journal and the last segment at once, and large manifests go in parts, as in purgelabd
 //	full-disks        the percentage of the time for which another program keeps a disk full
 //	disk-kib          after the workload, the machines restart on disks with at least this much room, which a client
 //	                  fills and then frees; see fulldisk.go. Not with stores, in-place, reset-record or corrupted disks
@@ -303,6 +303,9 @@ func (t tuning) apply(o *sim.Options) {
 		o.Compact.Ops, o.Compact.Bytes, o.CheckpointBytes = 0, int64(n), int64(n)/8
 	}
 	o.PromptRemoval, o.FullDisks = t["prompt-removal"] == 1, t["full-disks"]
+	if o.PromptRemoval {
+		o.Transfer.ManifestBytes = 1 << 10 // some manifests are sent in parts, as the largest are in purgelabd
+	}
 	o.RareProbes, o.LossySyncs, o.AgreedFloors = t["rare-probes"] == 1, t["lossy-fsync"] == 1, t["agreed-floors"] == 1
 	o.LateEntries, o.ExtremeTimeouts = t["late-entries"] == 1, t["extreme-timeouts"] == 1
 	o.LostPurgeReplies, o.PlaneHeartbeat, o.PlaneCompactOps = t["purge-retries"], t["plane-heartbeat"], t["plane-compact-ops"]

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"math"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
@@ -11,6 +14,23 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
+
+// The largest commands and replies of the metadata plane name every partition.
+func TestLargestControlMessagesFit(t *testing.T) {
+	const most32, most64 = math.MaxUint32, math.MaxUint64
+	one := meta.Result{Partition: most32, Code: op.PolicyViolation, Incarnation: most32, Serial: most32, Generation: most32, Session: most64}
+	command := &meta.Request{Name: strings.Repeat("a", MaxNameBytes), Sessions: slices.Repeat([]op.Session{most64}, MaxPartitions)}
+	for _, c := range []control{
+		{Query: &query{Command: command}},
+		{Result: &result{Command: meta.Reply{Results: slices.Repeat([]meta.Result{one}, MaxPartitions)}}},
+	} {
+		body, err := cbor.Marshal(c)
+		require.NoError(t, err)
+		_, got, err := decodePeerMessage(2, 1, append([]byte{kindControl}, body...))
+		require.NoError(t, err)
+		require.Equal(t, &c, got)
+	}
+}
 
 func FuzzPeerMessage(f *testing.F) {
 	purge := &op.Request{Kind: op.Purge, Intent: 3}
