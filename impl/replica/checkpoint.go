@@ -3,6 +3,7 @@ package replica
 import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
@@ -29,6 +30,7 @@ type upkeep struct {
 	lastExcess           op.Number   // the result of excess at the last compaction
 	holdsOps             bool        // no op is applied until the next checkpoint is durable, which records a discard
 	removal              removal
+	erasure              erasure
 
 	// Each flag says that there may be work of one kind.
 	reclaim bool // remove purged or deleted data
@@ -45,6 +47,7 @@ func (u *upkeep) resume(unread bool) {
 	u.findObsolete()
 	u.removal.marks, u.removal.deletion = []endMark{{f.Applied, f.End}}, u.removal.obsolete
 	u.removal.unsampled = f.Applied
+	u.noteMessages(f.Applied, discard.Cut{}) // the ops up to the checkpoint are not applied again
 }
 
 // hasWork reports whether a checkpoint is in progress, or there may be something to remove or verify.

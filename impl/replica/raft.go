@@ -101,6 +101,9 @@ func (m *member) consensusStage() error {
 }
 
 func (m *member) writeBatch() error {
+	if err := m.upkeep.closeJournalFile(); err != nil { // a busy replica is never between batches at a tick
+		return err
+	}
 	b, ok := m.raft.Ready()
 	if !ok {
 		return nil

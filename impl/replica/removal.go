@@ -26,7 +26,7 @@ type removal struct {
 	delay int // ticks until a checkpoint is due for a deletion; 0 if none is
 
 	// The journal drops the ops up to obsolete. None has a message that is still readable, unless the disk
-	// was too full for a second copy.
+	// was too full for a second copy, or its file also holds removed ones (erase.go).
 	obsolete  op.Number
 	unsampled op.Number // the last op before startup; only the next ones have marks
 	marks     []endMark // above obsolete, about one per journal file
@@ -163,6 +163,7 @@ func (c *Config) leastRemoval() int64 { return int64(c.journalFileBytes() / 64) 
 
 func (u *upkeep) tick() {
 	m := &u.removal
+	u.tickErasure()
 	if u.keepsDeleted() {
 		u.findObsolete()
 	}

@@ -41,7 +41,7 @@
 //	fulldisk.go           its own full disk: room.go limits what it takes, and discard.go and skip.go free space
 //	followers.go          its followers' full disks; giveway.go gets past appends that no majority can store
 //	read.go               linearizable reads
-//	checkpoint.go         checkpoints; compact.go and removal.go free what those make obsolete
+//	checkpoint.go         checkpoints; compact.go, removal.go and erase.go free what those make obsolete
 //	membership.go         rejoining the group after a data loss
 //
 // catchup.go has the steps that involve several parts. The parts share the log (oplog.go), the Raft node, and the outlets

@@ -173,5 +173,8 @@ func (m *member) tick() error {
 	if m.raft.stage != idle || m.cfg.NoIdleSync {
 		return nil
 	}
+	if err := m.upkeep.closeJournalFile(); err != nil {
+		return err
+	}
 	return m.ops.jr.Tick()
 }

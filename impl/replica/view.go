@@ -68,6 +68,8 @@ type View struct {
 	Skips bool
 	// Removal is the progress of freeing the space of deleted messages.
 	Removal engine.Removal
+	// Erasing is true while Config.PromptRemoval has yet to drop a journal file that may hold removed messages.
+	Erasing bool
 }
 
 // View returns a summary of the replica.
@@ -107,6 +109,7 @@ func (m *member) describe(v *View) {
 	v.DiskFull = m.disk.full || m.ops.needsSnapshot() || !m.raft.leading && m.disk.reportsFull() || m.raft.leading && m.followers.needFullOne()
 	v.AwaitsRoom = m.ops.awaitsRoom() || m.disk.shortage.ticks > 0 || m.ops.needsSnapshot()
 	v.NoRoom, v.Discarded = m.disk.noRoom(), m.discards.Record() != nil || m.discards.Saved()
+	v.Erasing = m.upkeep.erasure.ticks > 0 || m.upkeep.erasure.closing > 0
 	v.Skips = m.disk.skipping.target != nil || m.ops.hasGap()
 }
 

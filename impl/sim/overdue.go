@@ -55,6 +55,9 @@ func (k *inspector) overdue(m *machine, h int, v *replica.View) string {
 	if v.Facts.Applied >= p.checkpoint+op.Number(k.o.CheckpointOps) {
 		return fmt.Sprintf("has applied op %d, but has written no checkpoint since op %d", v.Facts.Applied, p.checkpoint)
 	}
+	if v.Erasing {
+		return "has not erased the removed messages from its journal"
+	}
 	if files := k.journalFiles(m, h, v); len(files) > 0 && files[0] < p.needed {
 		return fmt.Sprintf("has not compacted its journal: it keeps %s, although its checkpoint covers op %d", files[0], p.checkpoint)
 	}

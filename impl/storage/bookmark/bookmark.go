@@ -126,6 +126,9 @@ func (l *Log) Get(k op.Key) (op.Position, bool) {
 // All returns a copy of all bookmarks, sorted by key.
 func (l *Log) All() []Entry { return slices.Clone(l.table) }
 
+// Len returns the number of bookmarks.
+func (l *Log) Len() int { return len(l.table) }
+
 // NewNames reports whether a bookmark log file was created since the last fsync of its directory.
 // If so, the caller must fsync the directory to make the file durable, and then call Named.
 func (l *Log) NewNames() bool { return l.newName }

@@ -58,6 +58,8 @@ type Engine interface {
 	Bookmark(k op.Key) (op.Position, bool)
 	// Bookmarks lists all bookmarks by key.
 	Bookmarks() []BookmarkEntry
+	// CountBookmarks returns their number.
+	CountBookmarks() int
 	// Read returns at most max records from an offset on, from disk. An offset
 	// outside of start and end is a *RangeError, whatever the disk still holds.
 	Read(from op.Offset, max int) ([]op.Record, error)
@@ -120,7 +122,7 @@ type Options struct {
 	// BookmarkSlack is how many obsolete frames a bookmark log may hold before it is rewritten; 0
 	// means the default of package bookmark.
 	BookmarkSlack int
-	// RemoveLast removes the last segment file too, once all its messages are deleted.
+	// RemoveLast removes the last segment file too, once all its messages are deleted. Later messages begin a new file.
 	RemoveLast bool
 	Defects    defect.Set
 	// HighestOp is the last op of the journal.
@@ -233,6 +235,8 @@ type Effect struct {
 	Position  op.Position
 	Start     op.Offset
 	Settled   op.Generation
+	// Purge marks the Advance of a purge in the advance design.
+	Purge bool
 }
 
 // RangeError means that a read began at an offset outside the range from the partition's start offset

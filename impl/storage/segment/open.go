@@ -33,7 +33,7 @@ func Open(o Options) (*Log, Report, error) {
 		o.IndexEvery = DefaultIndexEvery
 	}
 	own := owner{o.Identity, o.Generation}
-	l := &Log{o: o, owner: own, sum: own.sum(), end: o.End, ts: o.Timestamp}
+	l := &Log{o: o, owner: own, sum: own.sum(), end: o.End, ts: o.Timestamp, emptiedAt: o.Start}
 	var r Report
 	if err := l.open(&r); err != nil {
 		l.Close()

@@ -94,7 +94,7 @@ type Options struct {
 	Timestamp  op.Timestamp // of the last message below End
 	// Floor, if not 0, is the op of the last purge. A batch of an earlier op is corruption.
 	Floor op.Number
-	// RemoveLast lets Reclaim remove the last file too.
+	// RemoveLast lets Reclaim remove the last file too, and enables Emptied.
 	RemoveLast bool
 	Defects    defect.Set
 }
@@ -155,6 +155,8 @@ type Log struct {
 	buf     []byte
 	spare   framed.Spare
 
+	emptiedAt op.Offset // with RemoveLast, the batch at this offset begins a new file
+
 	rollFailed bool // a file that begins at end may exist, although it is not among files
 }
 
@@ -186,7 +188,7 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	if k := len(l.files); k > 0 {
 		f = l.files[k-1]
 	}
-	if f == nil || f.size > fileHeader && f.size+int64(len(l.buf)) > int64(l.o.SegmentBytes) {
+	if f == nil || f.size > fileHeader && l.endsBefore(f, base) {
 		return l.begin(n, base, ts, payloads)
 	}
 	if _, err := f.h.WriteAt("segment.append.write", l.buf, f.size); err != nil {
@@ -199,6 +201,11 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	}
 	l.stored(f, n, ts, len(payloads), l.buf)
 	return nil
+}
+
+// endsBefore reports whether the last file f ends before the batch in l.buf, whose first offset is base.
+func (l *Log) endsBefore(f *file, base op.Offset) bool {
+	return f.size+int64(len(l.buf)) > int64(l.o.SegmentBytes) || l.o.RemoveLast && base == l.emptiedAt
 }
 
 // begin stores a batch in a new file.

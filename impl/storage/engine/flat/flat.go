@@ -121,6 +121,16 @@ func (e *Engine) Bookmarks() []engine.BookmarkEntry {
 	return out
 }
 
+// CountBookmarks implements engine.Engine. It returns the number of bookmarks.
+func (e *Engine) CountBookmarks() (n int) {
+	for _, m := range e.marks.list {
+		if m.now.set {
+			n++
+		}
+	}
+	return n
+}
+
 // Read implements engine.Engine. It returns at most max records, beginning at the offset from.
 func (e *Engine) Read(from op.Offset, max int) ([]op.Record, error) {
 	return e.ReadBytes(from, max, 0)
@@ -187,6 +197,9 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 		return fmt.Errorf("flat: apply op %d: %w", n, err)
 	}
 	f.Take(n, eff)
+	if eff.Kind == engine.Advance && f.Start == f.End {
+		e.segs.Emptied(f.End, eff.Purge)
+	}
 	return nil
 }
 

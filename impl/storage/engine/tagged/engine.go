@@ -153,6 +153,9 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 		return fmt.Errorf("engine: apply op %d: %w", n, err)
 	}
 	f.Take(n, eff)
+	if eff.Kind == engine.Advance && f.Start == f.End && e.msgs.segs != nil {
+		e.msgs.segs.Emptied(f.End, eff.Purge)
+	}
 	e.defectDeleteTooMuch(eff.Kind)
 	if e.msgs.log != nil {
 		return e.msgs.log.Applied(n, f.Start)
@@ -202,6 +205,9 @@ func (e *Engine) Backlog() int64 {
 	}
 	return e.purgedBytes + e.msgs.segs.BytesBelow(e.facts.Start)
 }
+
+// CountBookmarks returns the number of bookmarks.
+func (e *Engine) CountBookmarks() int { return e.marks.Len() }
 
 // Check verifies some of the old messages that Open did not read.
 func (e *Engine) Check() (more bool, err error) { return e.msgs.Check() }
