@@ -23,11 +23,11 @@ func (m *member) screenBatch(q Request) (answered bool) {
 	if !session.MayBegin(b) {
 		return m.sessions.HasRecord(b.Producer) && m.answerRetry(q)
 	}
-	if unapplied := int(m.ops.last()-m.ops.applied) + len(p.pending); !m.sessions.MayEvict(unapplied) {
+	if !m.sessions.MayEvict(m.mostUnapplied()) {
 		return false
 	}
 	// The table and the pending proposals must account for every op that can precede the batch.
-	if !m.readyToLead() || p.lastTaken > m.ops.applied {
+	if !m.knowsUnapplied() {
 		m.answers.refuse(q.Token, op.NotReady)
 		return true
 	}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -118,6 +119,11 @@ func (s *Server) newReply(request *op.Request, from *op.Reply) *reply {
 		return r
 	case op.OffsetOutOfRange, op.InvalidOffset, op.StaleGeneration, op.StaleIncarnation, op.Mismatch:
 		r.Position, r.Start, r.End = from.Position.String(), &from.Start, &from.End
+		return r
+	case op.PolicyViolation:
+		if request.Kind == op.StoreBookmark || request.Kind == op.Poll {
+			r.Message = fmt.Sprintf("the partition has reached its limit of %d bookmarks; delete some before you use a new key", replica.MaxBookmarks)
+		}
 		return r
 	default:
 		return r
