@@ -101,13 +101,7 @@ func (o *offers) dropBelow(member uint64, n op.Number) {
 }
 
 // holds reports whether id identifies the snapshot that is currently offered to the member.
-func (o *offers) holds(member, id uint64) bool {
-	if o.sender == nil {
-		return false
-	}
-	m := o.sender.Manifest(member)
-	return m != nil && m.ID() == id
-}
+func (o *offers) holds(member, id uint64) bool { return o.sender != nil && o.sender.Offers(member, id) }
 
 func (o *offers) send(to int, m *transfer.Message) {
 	o.out.send(to, Message{Member: o.self, Transfer: m})

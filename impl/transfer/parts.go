@@ -1,10 +1,6 @@
 package transfer
 
-import (
-	"cmp"
-
-	"purgelab/impl/storage/engine"
-)
+import "purgelab/impl/storage/engine"
 
 // A manifest grows with the segments, bookmarks, sessions, incarnations and removed members of a partition. A small
 // one is sent as one message. The receiver fetches a larger one in parts, so no message limits its size:
@@ -44,12 +40,9 @@ func estimate(p *engine.Point) int {
 // Describe answers a receiver's request for a manifest, with all of it or with one part. The sender must hold an
 // offer to that receiver.
 func (s *Sender) Describe(to uint64, q *Request) *Message {
-	x, whole := s.find(to), cmp.Or(s.o.ManifestBytes, DefaultManifestBytes)
-	if estimate(&x.m.Point) <= whole {
-		return &Message{Offer: x.m, ID: x.id}
-	}
+	x := s.find(to)
 	if x.encoded == nil {
-		x.encoded = x.m.Encode()
+		return &Message{Offer: x.m, ID: x.id}
 	}
 	p := &Part{Offer: x.id}
 	if q.Manifest == x.id && 0 < q.At && q.At < int64(len(x.encoded)) {
@@ -60,7 +53,7 @@ func (s *Sender) Describe(to uint64, q *Request) *Message {
 		x.described, x.idle = p.At, 0
 	}
 	rest := x.encoded[p.At:]
-	size := min(len(rest), max(1, whole/partsPerWhole))
+	size := min(len(rest), max(1, s.o.ManifestBytes/partsPerWhole))
 	p.Data, p.Last = rest[:size], size == len(rest)
 	return &Message{Part: p}
 }

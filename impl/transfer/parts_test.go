@@ -32,7 +32,7 @@ func large(pieces, bookmarks, extra int) *Manifest {
 // describing returns a sender that offers m, but has none of its messages.
 func describing(m *Manifest, o SenderOptions) *Sender {
 	s := NewSender(o)
-	s.offers = []*offer{{to: other, id: m.ID(), m: m}}
+	s.add(other, m, nil)
 	return s
 }
 

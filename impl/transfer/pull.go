@@ -59,7 +59,8 @@ func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Pull{o: o, m: m, id: m.ID()}
+	encoded := m.Encode()
+	p := &Pull{o: o, m: m, id: idOf(encoded)}
 	p.imp = o.Import(engine.ImportOptions{Options: o.Engine, Own: own.Facts}, &m.Point)
 	fail := func(err error) (*Pull, error) { return nil, fmt.Errorf("transfer: begin: %w", err) }
 	dataDir := o.Engine.Dir
@@ -70,7 +71,7 @@ func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 		return fail(err)
 	}
 	if was, err := Staged(o.Engine.FS, dataDir, o.Engine.Identity); err != nil || was == nil || was.ID() != p.id {
-		if err := record.Write(o.Engine.FS, "transfer.offer", offerFile(dataDir), o.Engine.Identity, m.Encode()); err != nil {
+		if err := record.Write(o.Engine.FS, "transfer.offer", offerFile(dataDir), o.Engine.Identity, encoded); err != nil {
 			return fail(err)
 		}
 	}

@@ -65,6 +65,9 @@ func NewSender(o SenderOptions) *Sender {
 	if o.ChunkBytes == 0 {
 		o.ChunkBytes = DefaultChunkBytes
 	}
+	if o.ManifestBytes == 0 {
+		o.ManifestBytes = DefaultManifestBytes
+	}
 	return &Sender{o: o, left: o.Budget}
 }
 
@@ -88,8 +91,24 @@ func (s *Sender) Offer(to uint64, e engine.Engine, term func(op.Number) (uint64,
 		return nil, fmt.Errorf("transfer: offer: %w", err)
 	}
 	s.Drop(to)
-	s.offers = append(s.offers, &offer{to: to, id: m.ID(), m: m, held: held})
+	s.add(to, m, held)
 	return m, nil
+}
+
+// add records an offer. It encodes the manifest only once, because a leader sends no heartbeats meanwhile.
+func (s *Sender) add(to uint64, m *Manifest, held engine.Export) {
+	encoded := m.Encode()
+	x := &offer{to: to, id: idOf(encoded), m: m, held: held}
+	if estimate(&m.Point) > s.o.ManifestBytes {
+		x.encoded = encoded
+	}
+	s.offers = append(s.offers, x)
+}
+
+// Offers reports whether id identifies the snapshot that is on offer to the given receiver.
+func (s *Sender) Offers(to, id uint64) bool {
+	x := s.find(to)
+	return x != nil && x.id == id
 }
 
 // Holds reports whether a snapshot is on offer to the given receiver.

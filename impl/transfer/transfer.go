@@ -142,8 +142,10 @@ func DecodeManifest(from string, b []byte) (*Manifest, error) {
 }
 
 // ID returns a hash that identifies the offer. Equal manifests have equal IDs.
-func (m *Manifest) ID() uint64 {
-	sum := sha256.Sum256(m.Encode())
+func (m *Manifest) ID() uint64 { return idOf(m.Encode()) }
+
+func idOf(encodedManifest []byte) uint64 {
+	sum := sha256.Sum256(encodedManifest)
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
