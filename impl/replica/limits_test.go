@@ -154,3 +154,30 @@ func TestBaseWithAManifestInParts(t *testing.T) {
 	c.same()
 	require.GreaterOrEqual(t, len(c.replicas[0].Bookmarks()), 40)
 }
+
+// A leader that is slow to prepare a large manifest does so only once, although the follower gives up meanwhile.
+func TestLargeOfferOutlastsTheFirstAttempt(t *testing.T) {
+	c := withBookmarks(t, 0, func(cfg *Config) {
+		moving(cfg)
+		cfg.ElectionTicks, cfg.Transfer.ManifestBytes = 150, 800
+	})
+	leader := c.leader()
+	late := leader%3 + 1
+	c.crash(late, false)
+	for id := range uint32(40) {
+		require.Equal(t, op.OK, c.do(storeFor(id)).Code)
+	}
+	require.NoError(t, c.boot(late))
+	offers, stalled := 0, 0
+	for ticks := 0; c.count(late, observe.CommitInstall, "") == 0; ticks++ {
+		require.Less(t, ticks, 3000)
+		stalled--
+		c.turn(never, func(m *Message) bool {
+			if n := c.count(leader, observe.OfferTransfer, ""); n > offers {
+				offers, stalled = n, (fetchTries+1)*fetchTicks
+			}
+			return stalled > 0 && m.Transfer != nil && m.Transfer.Part != nil
+		})
+	}
+	require.Equal(t, 1, offers)
+}

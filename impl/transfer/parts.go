@@ -58,6 +58,15 @@ func (s *Sender) Describe(to uint64, q *Request) *Message {
 	return &Message{Part: p}
 }
 
+// patience returns the multiple of SenderOptions.IdleTicks for which x lasts. Preparing a large manifest may take so long that
+// the receiver gives up before the first part. The offer then waits for its next attempt, which would otherwise fail in the same way.
+func (x *offer) patience() int {
+	if x.encoded != nil && x.described == 0 {
+		return 3
+	}
+	return 1
+}
+
 // Assembly collects the parts of a manifest. The zero value has none.
 type Assembly struct {
 	id   uint64

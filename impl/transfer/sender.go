@@ -214,7 +214,7 @@ func (s *Sender) Tick() (dropped []uint64) {
 	s.left = s.o.Budget
 	for _, x := range slices.Clone(s.offers) {
 		x.idle++
-		if s.o.IdleTicks > 0 && x.idle > s.o.IdleTicks {
+		if s.o.IdleTicks > 0 && x.idle > x.patience()*s.o.IdleTicks {
 			dropped = append(dropped, x.to)
 			s.Drop(x.to)
 		}
