@@ -228,7 +228,11 @@ func (s *schedule) input(id int, in Input) {
 	for _, call := range out.Calls {
 		s.calls = append(s.calls, storeCall{r, call})
 	}
-	line := s.appendValue(nil, reflect.ValueOf([]any{r.View(), out.Synced, out.Answers, s.events[events:], len(r.member().applier.queue), r.member().upkeep.removal.marks}))
+	state := []any{r.View(), out.Synced, out.Answers, s.events[events:]}
+	if m := r.member(); m != nil {
+		state = append(state, len(m.applier.queue), m.upkeep.removal.marks)
+	}
+	line := s.appendValue(nil, reflect.ValueOf(state))
 	for _, m := range out.Messages {
 		line = fmt.Append(line, "\nto ", m.To, m.Raft.GetType(), m.Raft.GetIndex(), m.Raft.GetCommit(), len(m.Raft.GetEntries()), m.Transfer != nil)
 	}
