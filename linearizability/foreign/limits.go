@@ -58,6 +58,11 @@ func (r *Reader) limitsEvent(event *form.Value, topic string) (err error) {
 // HasLimits reports whether the history states limits for the topic of a partition.
 func (s *Source) HasLimits(p op.Partition) bool { return s.limits[p] != nil }
 
+// HasSizeLimit reports whether one of them is on the size.
+func (s *Source) HasSizeLimit(p op.Partition) bool {
+	return slices.ContainsFunc(s.limits[p], func(period limitsPeriod) bool { return period.bytes != unlimited })
+}
+
 // WriteLimits writes those limits as events that name no topic, for a file of Source.Write with only that partition.
 func (s *Source) WriteLimits(w io.Writer, p op.Partition) error {
 	var lines []byte

@@ -37,6 +37,9 @@ const DefaultDeletionDelay = "30s"
 //	keys          the key of each message of an append, or ""
 //	tombstones    the indexes, from 0, of its messages that have a key and no value
 //	replica       a number from 1 for the replica that has served a poll
+//	stable        true on a get-bookmark that is refused while an open transaction has stored the bookmark, as with RequireStable
+//	fences        true on an abort by a newer producer, after which no commit of that transactional_id may succeed
+//	unmarked      true on the end of a transaction that has only stored bookmarks of the partition, and leaves no hole in it
 const (
 	AllowEvent    = "topic-allow"
 	LimitsEvent   = "topic-limits"

@@ -41,9 +41,12 @@ type cluster struct {
 	disturbedAt int64
 	// replicas numbers the brokers that have served a Fetch.
 	replicas map[string]int
-	// transactions holds the open ones. usedTransactions is set once a topic may have a marker.
+	// transactions holds the open ones. usedTransactions is set once a topic or a group may have a marker.
 	transactions     map[producerEpoch]*transaction
 	usedTransactions bool
+	// fenced holds the transactions that a newer producer has aborted, and timeouts the timeout of each transactional ID.
+	fenced   map[producerEpoch]*transaction
+	timeouts map[string]transactionTimeout
 	// lastLoss is the last way in which a broker has refused or ended a connection, or nil.
 	lastLoss error
 	// changedLeader is set if the leader of any partition has changed.
@@ -59,6 +62,7 @@ func newCluster() cluster {
 		topics: map[string]*topic{}, byID: map[topicID]*topic{}, transactions: map[producerEpoch]*transaction{}, groups: map[string][]*partition{},
 		commitMillis: defaultCommitMillis, joined: map[member]int64{}, sessions: map[sessionID]*fetchSession{}, undescribed: map[*topic]int64{},
 		shares: map[string]map[*topic]*starving{}, replicas: map[string]int{},
+		fenced: map[producerEpoch]*transaction{}, timeouts: map[string]transactionTimeout{},
 	}
 }
 
@@ -106,6 +110,8 @@ type partition struct {
 	commits map[string]*commit // by group
 	// earlier is an offset below which all records are from before the recording.
 	earlier int64
+	// lowestEnd is the lowest end that the history has, or wholeLog. A pass must know who has written the records above it.
+	lowestEnd int64
 	// written is set once a Produce has been sent. soleWriter is its connection, until another one writes or reads.
 	written    bool
 	soleWriter *connection
@@ -189,7 +195,7 @@ func (t *topic) partition(index int32) *partition {
 	p := t.partitions[index]
 	if p == nil {
 		label := fields(nil).text("topic", t.name).number("partition", int64(index))
-		p = &partition{topic: t, index: index, label: string(label), commits: map[string]*commit{}}
+		p = &partition{topic: t, index: index, label: string(label), lowestEnd: wholeLog, commits: map[string]*commit{}}
 		t.partitions[index] = p
 	}
 	return p
@@ -215,6 +221,9 @@ func (r *Recorder) beginLife(t *topic, now int64) {
 // served records that a broker has served an operation, and the bounds of the log that its reply shows, or -1.
 func (r *Recorder) served(o *operation, start, end int64) {
 	p := o.partition
+	if end >= 0 && o.key != kmsg.DeleteRecords && r.history != nil { // that reply has only the start
+		p.lowestEnd = min(p.lowestEnd, end)
+	}
 	if o.call < p.topic.changedAt {
 		return
 	}

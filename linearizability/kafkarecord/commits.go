@@ -1,6 +1,7 @@
 package kafkarecord
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -19,14 +20,11 @@ const defaultCommitMillis = int64(7 * 24 * time.Hour / time.Millisecond)
 // commit is what the rules need to know of a group's committed offset in one partition.
 type commit struct {
 	// sentAt is the call of the last request that may have stored it, and knownFrom the return of the first that
-	// has stored or deleted it for certain. Either is 0 if there is none.
+	// has stored or deleted it for certain, or has shown that there is none. Either is 0 if there is none.
 	sentAt, knownFrom int64
 	// transactional is set if a transaction has stored it. That takes effect some time after the reply to EndTxn, and
 	// only an OffsetFetch with RequireStable waits for it (OffsetMetadataManager.fetchOffsets).
 	transactional bool
-	// unstable is the offset that a transaction has stored last, and stableAt the time by which a read has shown its
-	// effect. That is math.MaxInt64 before.
-	unstable, stableAt int64
 	// usedAt is the last call or return of a request that stores it, and readAt the call of the last successful read.
 	usedAt, readAt int64
 	// expiries holds when the last two commits may expire, the last one first.
@@ -280,7 +278,8 @@ func (c *connection) completeGroup(reads *request[*commit], reply *kmsg.OffsetFe
 	}
 	if all || absent {
 		for o := range reads.rest {
-			c.completeCommitRead(o, none, stable, now)
+			// Such a reply omits a partition that only an open transaction has stored (OffsetMetadataManager.fetchAllOffsets).
+			c.completeCommitRead(o, none, stable && !all, now)
 		}
 	}
 }
@@ -288,18 +287,19 @@ func (c *connection) completeGroup(reads *request[*commit], reply *kmsg.OffsetFe
 func (c *connection) completeCommitRead(o *part[*commit], offset int64, stable bool, now int64) {
 	t := o.partition.topic
 	stored := o.detail.knownFrom != 0 && o.detail.knownFrom < o.call
-	if shown := offset == o.detail.unstable || stable; shown && o.call > o.detail.usedAt {
-		o.detail.stableAt = min(o.detail.stableAt, now)
+	if stable && o.detail.transactional {
+		o.wire = o.wire.flag("stable")
 	}
 	switch {
-	case o.call < o.detail.stableAt && !stable && offset != o.detail.unstable:
+	case !stable && o.detail.transactional && c.mayLackCoordinator():
 		c.omit(unstableCommits)
 	// The checker takes a log that begins empty to have no commits, but a consumer also commits its position there.
-	case offset >= 0 && o.partition.earlier == 0 && !stored && t.changedAt == 0:
+	case offset >= 0 && min(o.partition.earlier, o.partition.lowestEnd) == 0 && !stored && t.changedAt == 0:
 		c.omit(earlierCommits)
 	default:
 		if offset < 0 {
 			c.writeExpiry(o, now)
+			o.detail.knownFrom = cmp.Or(o.detail.knownFrom, now)
 		}
 		o.detail.readAt = max(o.detail.readAt, o.call)
 		o.complete(now, answered, fields(nil).number("position", max(offset, none)))

@@ -274,7 +274,7 @@ func (c *connection) noteRecords(p *partition, reply *fetchReply) {
 		c.noteMarker(p.topic)
 	}
 	if !p.written && p.topic.deletions == 0 {
-		p.earlier = max(p.earlier, reply.HighWatermark)
+		p.earlier = max(p.earlier, reply.HighWatermark, reply.next) // a ShareFetch has no high watermark
 	}
 	if len(reply.records) > 0 {
 		p.soleWriter = nil

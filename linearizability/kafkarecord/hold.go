@@ -167,9 +167,13 @@ func (t target) isRead() bool {
 	return (t.upTo == 0 || t.readAt > t.writtenAt) && !slices.ContainsFunc(t.groups, unread)
 }
 
-// mayHaveRecords reports whether the log may hold a record of the recording. One that is created again must show that it does not.
+// mayHaveRecords reports whether the log may hold a record that was written during the recording. One that is created again
+// must show that it does not.
 func (p *partition) mayHaveRecords() bool {
-	return p.written && (p.topic.exists || p.writtenAt > p.topic.goneAt)
+	if !p.written { // only a read tells the records of another writer from a gap
+		return p.lowestEnd != wholeLog && (p.topic.exists || p.topic.deletions == 0)
+	}
+	return p.topic.exists || p.writtenAt > p.topic.goneAt
 }
 
 // committedGroups returns those of the given groups that may have a commit of the recording.

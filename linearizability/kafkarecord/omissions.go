@@ -33,7 +33,7 @@ var omissionTexts = [omissions]history.Omission{
 	laggingFetches:       {What: "fetches from a replica that lags", Why: "%d left out in partitions whose leader changed, or that a follower served"},
 	heldReads:            {What: "reads that stop at the last stable offset", Why: "%d left out, because a transaction had no record yet, or a coordinator may have been away"},
 	redirectedFetches:    {What: "fetches that name another replica or a diverging epoch", Why: "%d left out"},
-	unstableCommits:      {What: "reads of a commit before its transaction's marker", Why: "%d left out, because they lack RequireStable"},
+	unstableCommits:      {What: "reads of a commit before its transaction's marker", Why: "%d left out, because they lack RequireStable, and a coordinator may have been away"},
 	earlierCommits:       {What: "commits from before the recording", Why: "%d reads left out"},
 	outdatedCommits:      {What: "refused commits of members that were assigned a deleted topic", Why: "%d left out"},
 	replicaRequests:      {What: "requests with a replica ID", Why: "%d left out"},

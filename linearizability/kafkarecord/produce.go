@@ -27,8 +27,9 @@ type write struct {
 	committed int64
 	// sentMillis is the wall clock at the call.
 	sentMillis int64
-	// membership is nil outside a transaction.
-	membership *membership
+	// transaction and membership are nil outside a transaction.
+	transaction *transaction
+	membership  *membership
 }
 
 // unreplicated is a write that waits for the high watermark to reach its end.
@@ -114,7 +115,8 @@ func (c *connection) beginWrite(o *part[write], acks int16, transactionalID stri
 	o.detail.committed, o.detail.sentMillis = p.end, time.Now().UnixMilli()
 	describeWrite(o, p.topic.appendTime)
 	if w := &o.detail; w.transactional {
-		w.membership = c.enrol(c.transactionOf(transactionalID, producerEpoch{w.producer, w.epoch}), p)
+		w.transaction = c.transactionOf(transactionalID, producerEpoch{w.producer, w.epoch})
+		w.membership = c.enrol(w.transaction, p)
 		w.membership.writtenAt, p.transactional = o.call, true
 	}
 	p.tombstones = p.tombstones || slices.ContainsFunc(o.detail.records, func(r record) bool { return r.tombstone })
@@ -232,6 +234,9 @@ func (c *connection) completeWrite(o *part[write], reply *kmsg.ProduceResponseTo
 	}
 	if m := o.detail.membership; m != nil && m.first < 0 {
 		m.first = first
+	}
+	if t := o.detail.transaction; t != nil {
+		t.noteBegun(now)
 	}
 	if appendTime := usesAppendTime(&o.detail.batches, reply, p.topic); appendTime != o.detail.records[0].appendTime {
 		p.topic.appendTime = appendTime

@@ -67,6 +67,7 @@ func (p *partition) compare(other *partition) int {
 func (r *Recorder) finalRead(ctx context.Context) error {
 	var targets []target
 	now := r.lock()
+	r.expireTransactions(now)
 	for _, t := range r.sortedTopics() {
 		for _, p := range t.sortedPartitions() {
 			if t.used {

@@ -58,7 +58,7 @@ func (f *reader) beginPass(n pass, logs []*logRead) (returned map[*logRead]int64
 		next := &l.next[n]
 		*next = max(*next, l.start)
 		if l.topic.deletions == 0 {
-			*next = max(*next, min(l.earlier, l.end))
+			*next = max(*next, min(l.earlier, l.lowestEnd, l.end))
 		}
 		if !f.final && n == firstPass && !l.topic.compacted {
 			returned[l] = l.returned

@@ -16,6 +16,7 @@
 //	operation.go   the operations of a request, and their lines in the history
 //	history.go     the file, and its contract
 //	produce.go     the rule for that request; likewise fetch.go, offsets.go, topics.go, commits.go and transactions.go
+//	fencing.go     the aborts by a newer producer, and by a timeout
 //	unacknowledged.go  finds the writes with acks=0
 //	aborted.go     the records that a client skips under read_committed
 //	stalled.go     the empty fetches for which the protocol has no reason
@@ -29,7 +30,7 @@
 //	readback.go    reads records (readlogs.go, readrecords.go) and commits, before those requests and at the end
 //	queries.go     the requests for that
 //
-// The recorder's memory grows with the topics, groups, members and connections, and not with the requests. The names in
+// The recorder's memory grows with the topics, groups, members, producers and connections, and not with the requests. The names in
 // parentheses in comments are functions of Apache Kafka.
 package kafkarecord
 

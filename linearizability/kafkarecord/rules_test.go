@@ -257,30 +257,26 @@ func TestEarlierRecordsMayEqualNewOnes(t *testing.T) {
 
 // A loss is the broker's, unless the wire shows another cause for it.
 func TestOnlyEvidenceExcusesALoss(t *testing.T) {
-	for reason, evidence := range map[string]func(*script){
-		"bypassed the recorder": func(s *script) { s.a.read(2, holding(3, batchAt(2, "x"))) },
-		"unclean election": func(s *script) {
+	failsIfBroken(t, 1, func(s *script, broken bool) {
+		s.a.write(-1, 0, "ab")
+		if broken { // another writer removes nothing
+			s.a.read(2, holding(3, batchAt(2, "x")))
+		} else {
 			s.a.exchange(&kmsg.ElectLeadersRequest{ElectionType: 1}, &kmsg.ElectLeadersResponse{
 				Topics: []kmsg.ElectLeadersResponseTopic{{Topic: "t", Partitions: make([]kmsg.ElectLeadersResponseTopicPartition, 1)}},
 			})
-		},
-	} {
-		failsIfBroken(t, 1, func(s *script, broken bool) {
-			s.a.write(-1, 0, "ab")
-			if !broken {
-				evidence(s)
-			}
-			s.a.startsAt(1, "b")
-		}).requireUndecided(t, reason)
-	}
+		}
+		s.a.startsAt(1, "b")
+	}).requireUndecided(t, "unclean election")
 }
 
 func TestRecordOfAnotherPartitionIsNoEvidenceOfABypass(t *testing.T) {
-	failsIfBroken(t, 1, func(s *script, broken bool) {
-		s.a.exchange(produceRequest("t", 1, -1, batchAt(1, "x")), produced(1, 0, -1))
+	bothWays(t, 1, func(s *script, broken bool) {
+		s.a.exchange(produceRequest("t", 1, -1, batchAt(1, "x")), produced(1, 1, -1))
+		s.a.exchange(fetchRequest("t", 0, 1), fetchResponse(holding(0), holding(2, batchAt(1, "x"))))
 		s.a.write(-1, 0, "a")
 		s.a.read(0, holding(2, batchAt(0, "a"), batchAt(1, either(broken, "y", "x"))))
-	}).requireUndecided(t, "bypassed the recorder")
+	}).requireOtherWriters(t)
 }
 
 func TestTransactionsCommitCountsUnlessItAborts(t *testing.T) {

@@ -111,6 +111,11 @@ func (c *connection) completeCreation(o *part[settings], reply *kmsg.CreateTopic
 	c.learnID(t, reply.TopicID)
 	c.beginLife(t, now)
 	t.exists = o.call > t.deletedAt
+	if t.deletions > 0 { // a record of another writer must not change its name with the first recorded write
+		for _, p := range t.partitions {
+			p.earlier = 0
+		}
+	}
 	for _, config := range reply.Configs {
 		s.set(config.Name, config.Value)
 	}

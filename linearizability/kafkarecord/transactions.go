@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The history names a transaction by its producer and epoch, and has its end in each partition that it has written to.
-// A TxnOffsetCommit is an OffsetCommit that lasts until the reply to its EndTxn.
+// The history names a transaction by its producer and epoch, and has its end in each partition that it has written to, or
+// of which it has stored an offset. A TxnOffsetCommit is an OffsetCommit with that name. fencing.go has the ends that no
+// EndTxn asks for.
 
 // producerEpoch identifies the open transaction of a producer.
 type producerEpoch struct {
@@ -33,14 +33,16 @@ type transaction struct {
 	id         string
 	from       *connection
 	partitions map[*partition]*membership
-	commits    []pendingCommit
+	commits    []*part[*commit]
 	// refusals counts the errors to its EndTxn that do not blame the producer.
 	refusals int
-}
-
-type pendingCommit struct {
-	*part[*commit]
-	offset int64
+	// usedAt is the last call of one of its requests. begunBy is the first acknowledgement of a write since an EndTxn may
+	// have ended it, or 0, and mayHaveEnded is set until the next.
+	usedAt, begunBy int64
+	mayHaveEnded    bool
+	// ending counts its EndTxn requests that await their replies. fence is empty unless a newer producer has fenced it.
+	ending int
+	fence  period
 }
 
 // membership is the part of a transaction in one partition.
@@ -60,8 +62,15 @@ func (c *connection) transactionOf(id string, producer producerEpoch) *transacti
 		c.transactions[producer] = &transaction{producer: producer, partitions: map[*partition]*membership{}}
 	}
 	t := c.transactions[producer]
-	t.id, t.from = id, c
+	t.id, t.from, t.usedAt = id, c, c.now
 	return t
+}
+
+// noteBegun records that the broker has acknowledged a write of the transaction.
+func (t *transaction) noteBegun(now int64) {
+	if t.begunBy == 0 || t.mayHaveEnded {
+		t.begunBy, t.mayHaveEnded = now, false
+	}
 }
 
 // enrol adds a partition to a transaction.
@@ -109,7 +118,12 @@ func (c *connection) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest) (fu
 func (r *Recorder) excusesHold(p *partition, stable int64) bool {
 	r.forgetMarked(p)
 	fenced := slices.ContainsFunc(p.memberships, func(m *membership) bool { return m.added && m.lowest <= stable && (m.first < 0 || stable < m.first) })
-	return fenced || p.transactional && (r.missesBroker || r.disturbedAt != 0 && r.now <= r.disturbedAt+r.deletionDelay().Microseconds())
+	return fenced || p.transactional && r.mayLackCoordinator()
+}
+
+// mayLackCoordinator reports whether a coordinator may be down, or may have been within the time that a marker may take.
+func (r *Recorder) mayLackCoordinator() bool {
+	return r.missesBroker || r.disturbedAt != 0 && r.now <= r.disturbedAt+r.deletionDelay().Microseconds()
 }
 
 // isHeldAt reports whether a transaction without an acknowledged end may stop a reader at an offset. One that the
@@ -123,28 +137,35 @@ func (p *partition) isHeldAt(offset, start int64) bool {
 func (c *connection) txnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) (func(*kmsg.TxnOffsetCommitResponse) error, error) {
 	commits := newRequest[*commit](c, kmsg.OffsetCommit, c.lock())
 	defer c.mu.Unlock()
-	offsets := map[*part[*commit]]int64{}
+	open := c.transactionOf(req.TransactionalID, producerEpoch{req.ProducerID, req.ProducerEpoch})
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			if o := addCommit(commits, address{req.Group, t.Topic, t.TopicID, p.Partition}, fields(nil).number("at", p.Offset)); o != nil {
-				o.detail.sentAt, o.detail.usedAt, o.detail.transactional, o.detached = o.call, o.call, true, true
-				offsets[o] = p.Offset
+			ask := fields(nil).number("at", p.Offset).text("transactional_id", open.producer.String())
+			if o := addCommit(commits, address{req.Group, t.Topic, t.TopicID, p.Partition}, ask); o != nil {
+				o.detail.sentAt, o.detail.usedAt, o.detail.transactional, c.usedTransactions = o.call, o.call, true, true
+				o.detail.noteExpiry(o.call, o.call, c.commitMillis, false)
+				open.commits = append(open.commits, o)
 			}
 		}
 	}
 	return func(resp *kmsg.TxnOffsetCommitResponse) error {
 		now := c.lock()
 		defer c.mu.Unlock()
-		open := c.transactionOf(req.TransactionalID, producerEpoch{req.ProducerID, req.ProducerEpoch})
 		for i := 0; resp != nil && i < len(resp.Topics); i++ {
 			t := &resp.Topics[i]
 			for _, p := range t.Partitions {
-				switch o := commits.take(address{req.Group, t.Topic, t.TopicID, p.Partition}); {
+				at := address{req.Group, t.Topic, t.TopicID, p.Partition}
+				commits.checkRecorded(at, p.ErrorCode)
+				switch o := commits.take(at); {
 				case o == nil:
+				case isRefusal(p.ErrorCode):
+					open.commits = slices.DeleteFunc(open.commits, func(other *part[*commit]) bool { return other == o })
+					o.complete(now, noEffect, fields(nil).text("note", kerr.TypedErrorForCode(p.ErrorCode).Message))
 				case p.ErrorCode != 0:
 					o.leaveOpen() // even after its error, an EndTxn may let it take effect
 				default:
-					open.commits = append(open.commits, pendingCommit{o, offsets[o]})
+					open.noteBegun(now)
+					o.complete(now, answered, nil)
 				}
 			}
 		}
@@ -153,100 +174,95 @@ func (c *connection) txnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) (func(*km
 	}, nil
 }
 
-// fencingErrors are those with which a coordinator refuses an EndTxn before it changes anything (TransactionCoordinator.endTransaction).
-var fencingErrors = []int16{kerr.ProducerFenced.Code, kerr.InvalidProducerEpoch.Code, kerr.InvalidProducerIDMapping.Code, kerr.InvalidTxnState.Code}
+// endRefusals are the errors with which a broker refuses an EndTxn before it changes anything
+// (KafkaApis.handleEndTxnRequest, TransactionCoordinator.endTransaction).
+var endRefusals = []int16{
+	kerr.ProducerFenced.Code, kerr.InvalidProducerEpoch.Code, kerr.InvalidProducerIDMapping.Code, kerr.InvalidTxnState.Code,
+	kerr.TransactionalIDAuthorizationFailed.Code,
+}
 
 func (c *connection) endTxn(req *kmsg.EndTxnRequest) (func(*kmsg.EndTxnResponse) error, error) {
-	call := c.lock()
+	call, producer := c.lock(), producerEpoch{req.ProducerID, req.ProducerEpoch}
 	defer c.mu.Unlock()
+	if fenced := c.fenced[producer]; fenced != nil {
+		return c.endFenced(fenced, req.Commit, call), nil
+	}
+	open := c.transactions[producer]
+	if open == nil {
+		return nil, nil
+	}
+	open.ending, open.usedAt = open.ending+1, call
 	return func(resp *kmsg.EndTxnResponse) error {
 		now := c.lock()
 		defer c.mu.Unlock()
-		open := c.transactions[producerEpoch{req.ProducerID, req.ProducerEpoch}]
+		open.ending--
 		switch {
-		case open == nil:
-		case resp != nil && slices.Contains(fencingErrors, resp.ErrorCode):
-			open.abandonCommits()
+		case resp != nil && slices.Contains(endRefusals, resp.ErrorCode):
 		case resp == nil || resp.ErrorCode != 0:
-			open.abandonCommits()
+			open.mayHaveEnded = true
 			c.leaveEndOpen(open, req.Commit, call)
 			if resp != nil {
 				open.refusals++
 			}
 		default:
-			c.completeCommits(open, req.Commit, now)
-			c.completeEnd(open, req.Commit, call, now)
+			c.completeEnd(open, req.Commit, period{call, now}, nil)
 		}
+		c.applyFence(open)
 		return nil
 	}, nil
 }
 
-func (c *connection) completeCommits(t *transaction, committed bool, now int64) {
+// ends returns an end of a transaction for each partition that it has written to, or of which it has stored an offset.
+func (c *connection) ends(t *transaction, committed bool, call int64, wire fields) (all []*operation) {
+	written := map[*partition]bool{}
 	for _, o := range t.commits {
-		if committed {
-			o.detail.usedAt, o.detail.unstable, o.detail.stableAt = now, o.offset, math.MaxInt64
-			o.detail.noteExpiry(o.call, now, c.commitMillis, true)
-			completeChange(o.part, 0, now)
-		} else {
-			o.complete(now, noEffect, fields(nil).text("note", "its transaction was aborted"))
+		written[o.partition] = false
+	}
+	for p, m := range t.partitions {
+		if m.writtenAt != 0 {
+			written[p] = true
 		}
 	}
-	t.commits = nil
-}
-
-// ends returns an end of a transaction for each partition that it has written to.
-func (c *connection) ends(t *transaction, committed bool, call int64) (all []*operation) {
-	for _, p := range slices.SortedFunc(maps.Keys(t.partitions), (*partition).compare) {
-		if t.partitions[p].writtenAt != 0 {
-			ask := fields(nil).text("transactional_id", t.producer.String()).truth("committed", committed)
-			all = append(all, &operation{from: c, partition: p, key: kmsg.EndTxn, call: call, ask: ask, detached: true})
+	for _, p := range slices.SortedFunc(maps.Keys(written), (*partition).compare) {
+		ask := fields(nil).text("transactional_id", t.producer.String()).truth("committed", committed)
+		o := &operation{from: c, partition: p, key: kmsg.EndTxn, call: call, ask: ask, wire: slices.Clip(wire), detached: true}
+		if !written[p] {
+			o.wire = o.wire.flag("unmarked")
 		}
+		all = append(all, o)
 	}
 	return all
 }
 
 func (c *connection) leaveEndOpen(t *transaction, committed bool, call int64) {
-	for _, o := range c.ends(t, committed, call) {
+	for _, o := range c.ends(t, committed, call, nil) {
 		o.leaveOpen()
 	}
 }
 
-// completeEnd records an acknowledged end. A write that was sent after its call belongs to the next transaction.
-func (c *connection) completeEnd(t *transaction, committed bool, call, now int64) {
-	for _, o := range c.ends(t, committed, call) {
-		o.complete(now, answered, nil)
+// completeEnd records an end that has taken place in a period. A write that was sent later belongs to the next transaction.
+func (c *connection) completeEnd(t *transaction, committed bool, during period, wire fields) {
+	for _, o := range c.ends(t, committed, during.from, wire) {
+		o.complete(during.to, answered, nil)
 	}
 	for p, m := range t.partitions {
-		p.endedAt = now
-		if m.writtenAt < call {
-			m.endedAt = now
+		p.endedAt = max(p.endedAt, during.to)
+		if m.writtenAt < during.from {
+			m.endedAt = during.to
 			delete(t.partitions, p)
 		}
 	}
-	if len(t.partitions) == 0 {
+	ended := func(o *part[*commit]) bool { return o.call < during.from }
+	for _, o := range t.commits {
+		if committed && ended(o) {
+			o.detail.usedAt, o.detail.knownFrom = during.to, cmp.Or(o.detail.knownFrom, during.to)
+			o.detail.noteExpiry(o.call, during.to, c.commitMillis, true)
+		}
+	}
+	t.commits, t.begunBy = slices.DeleteFunc(t.commits, ended), 0
+	if len(t.partitions) == 0 && len(t.commits) == 0 && c.transactions[t.producer] == t {
 		delete(c.transactions, t.producer)
 	}
-}
-
-// initProducerID aborts the open transactions of its ID. A coordinator answers only once they have ended, and one whose
-// commit it had accepted before stays committed (TransactionCoordinator.handleInitProducerId).
-func (c *connection) initProducerID(req *kmsg.InitProducerIDRequest) (func(*kmsg.InitProducerIDResponse) error, error) {
-	call := c.lock()
-	defer c.mu.Unlock()
-	return func(resp *kmsg.InitProducerIDResponse) error {
-		now := c.lock()
-		defer c.mu.Unlock()
-		if resp == nil || resp.ErrorCode != 0 || req.TransactionalID == nil {
-			return nil
-		}
-		for _, t := range c.sortedTransactions() {
-			if t.id == *req.TransactionalID && t.producer != (producerEpoch{resp.ProducerID, resp.ProducerEpoch}) {
-				t.abandonCommits()
-				c.completeEnd(t, false, call, now)
-			}
-		}
-		return nil
-	}, nil
 }
 
 // writeTxnMarkers is how an administrator ends a transaction in some partitions, whatever its producer then does.
@@ -265,7 +281,37 @@ func (c *connection) writeTxnMarkers(req *kmsg.WriteTxnMarkersRequest) (func(*km
 			}
 		}
 	}
-	return nil, nil
+	return func(resp *kmsg.WriteTxnMarkersResponse) error {
+		now := c.lock()
+		defer c.mu.Unlock()
+		for _, marker := range req.Markers {
+			t := c.transactions[producerEpoch{marker.ProducerID, marker.ProducerEpoch}]
+			if t != nil && resp != nil && t.usedAt < call && t.isMarkedBy(resp) {
+				c.completeEnd(t, marker.Committed, period{call, now}, nil)
+			}
+		}
+		return nil
+	}, nil
+}
+
+// isMarkedBy reports whether a reply has acknowledged a marker for every part of the transaction.
+func (t *transaction) isMarkedBy(resp *kmsg.WriteTxnMarkersResponse) bool {
+	marked := map[address]bool{}
+	for _, marker := range resp.Markers {
+		for _, named := range marker.Topics {
+			for _, p := range named.Partitions {
+				if marker.ProducerID == t.producer.id && p.ErrorCode == 0 {
+					marked[address{topic: named.Topic, index: p.Partition}] = true
+				}
+			}
+		}
+	}
+	for p := range t.partitions {
+		if !marked[address{topic: p.topic.name, index: p.index}] {
+			return false
+		}
+	}
+	return len(t.commits) == 0
 }
 
 func (c *cluster) sortedTransactions() (all []*transaction) {
@@ -275,29 +321,26 @@ func (c *cluster) sortedTransactions() (all []*transaction) {
 	return all
 }
 
-func (t *transaction) abandonCommits() {
-	for _, o := range t.commits {
-		o.leaveOpen()
-	}
-	t.commits = nil
-}
-
 // abandonTransactions leaves those that are still open to their timeout.
 func (r *Recorder) abandonTransactions() {
+	r.expireTransactions(r.now - r.deletionDelay().Microseconds())
 	for _, t := range r.sortedTransactions() {
-		t.abandonCommits()
 		t.from.leaveEndOpen(t, false, r.now+1)
+		if t.refusals < repeatedFailures {
+			continue
+		}
 		for p := range t.partitions {
-			if t.refusals >= repeatedFailures {
-				r.leaveUnchecked(p.topic, endlessTransactions)
-			}
+			r.leaveUnchecked(p.topic, endlessTransactions)
+		}
+		for _, o := range t.commits {
+			r.leaveUnchecked(o.partition.topic, endlessTransactions)
 		}
 	}
 }
 
 func (r *Recorder) isInOpenTransaction(c *commit) bool {
 	for _, t := range r.transactions {
-		if slices.ContainsFunc(t.commits, func(o pendingCommit) bool { return o.detail == c }) {
+		if slices.ContainsFunc(t.commits, func(o *part[*commit]) bool { return o.detail == c }) {
 			return true
 		}
 	}

@@ -48,12 +48,13 @@ func (r *Rules) Compacts() bool { return r.Limits.PerSubject > 0 }
 // HasGaps reports whether adjacent messages may have offsets that are not consecutive.
 func (r *Rules) HasGaps() bool { return r.Holes || r.Compacts() }
 
-// ImpliedBy adds the rules that some operations imply: the markers of transactions leave holes, and a history may state
-// that its topic is compacted.
+// ImpliedBy adds the rules that some operations imply: the markers of transactions leave holes, as do the appends of other
+// writers, and a history may state that its topic is compacted.
 func (r Rules) ImpliedBy(ops []operation.Op) Rules {
 	for i := 0; i < len(ops) && r.Kind == Log; i++ {
 		o := &ops[i]
-		r.Holes = r.Holes || o.Ask.Transaction != ""
+		r.OtherWriters = r.OtherWriters || o.ReadsOutside()
+		r.Holes = r.Holes || r.OtherWriters || o.Ask.Transaction != "" && o.F != operation.StoreBookmark && !o.Wire().Unmarked
 		if w := o.Ask.Wire; w != nil && w.Compaction != nil && !r.Compacts() {
 			r.Limits.PerSubject, r.Limits.StatedCompaction = 1, true
 		}

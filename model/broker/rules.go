@@ -62,6 +62,8 @@ type Rules struct {
 	UnboundedPolls    bool // a poll that begins beyond the end is empty, whatever its strategy
 	SplitAutoCommit   bool // an auto-commit follows its read as a separate step
 	ReadsEverything   bool // the consumers together read the log from its beginning
+	// OtherWriters says that clients outside the history append too; see operation.Record.Outside. It requires Holes.
+	OtherWriters bool
 	// Protocol applies the sessions, intents and incarnations of docs/contract.md.
 	Protocol bool
 	// Sessions bounds the session table of Protocol; 0 leaves it unbounded.

@@ -34,7 +34,7 @@ const (
 	// yet to get, and for the position of the newest one that it has got or passed. A queue counts its ready
 	// messages, and a Pulsar subscription those that it has not acknowledged.
 	Count = "count"
-	// EndTransaction commits or aborts the appends with its Ask.Transaction, in every partition.
+	// EndTransaction commits or aborts the appends and the bookmarks with its Ask.Transaction, in every partition.
 	EndTransaction = "end-transaction"
 	// Register opens a client session, and NewIncarnation starts a new incarnation of a partition.
 	Register       = "register"
@@ -83,7 +83,8 @@ const (
 	FeatureCountPending   Feature = "count-pending"
 	FeatureTombstones     Feature = "tombstones"
 	FeatureTransactions   Feature = "transactions"
-	FeatureNegativeCutoff Feature = "negative-cutoff" // the adapter passes on a cutoff below -1; no row needs it
+	FeatureCommitWithin   Feature = "commit-within-transaction" // only recorded histories have it
+	FeatureNegativeCutoff Feature = "negative-cutoff"           // the adapter passes on a cutoff below -1; no row needs it
 )
 
 const (
@@ -145,7 +146,8 @@ var Kinds = []Kind{
 		Need: Need{Feature: FeatureNaks, ImpliedBy: FeatureAcks, Omittable: true},
 	}, {
 		F: StoreBookmark, Required: FieldKey | FieldAt, Writes: true, Contracts: logs | NATS | Pulsar,
-		Need: declared(FeatureBookmarks),
+		Need:    declared(FeatureBookmarks),
+		Options: []Option{{Field: FieldTransaction, Contracts: rising, Need: Need{Feature: FeatureCommitWithin}}},
 	}, {
 		F: GetBookmark, Required: FieldKey, Contracts: logs,
 		Need: declared(FeatureBookmarks),

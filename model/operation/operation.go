@@ -8,7 +8,7 @@
 //	position.go     the forms in which brokers identify a message
 //	gauge.go        the further numbers of a count
 //	rollup.go       an append that also purges
-//	transaction.go  links the appends of a transaction to its end
+//	transaction.go  links the writes of a transaction to its end
 //	conditions.go   the faults around an operation
 //	wire.go         what a recorder between client and broker knows of it
 //	partitions.go   groups a history by partition
@@ -22,6 +22,7 @@ package operation
 
 import (
 	"math"
+	"slices"
 
 	"purgelab/model/op"
 )
@@ -77,7 +78,7 @@ type Op struct {
 	Partition op.Partition
 	// Conditions is nil unless an event of the test concerns the operation.
 	Conditions *Conditions
-	// Transaction is that of an append with Ask.Transaction, once LinkTransactions has run.
+	// Transaction is that of an append or a store-bookmark with Ask.Transaction, once LinkTransactions has run.
 	Transaction *Transaction
 }
 
@@ -121,7 +122,8 @@ type Ask struct {
 	// DedupID, if not empty, is the identity by which the broker recognizes the retries of an append, whatever
 	// their payloads. Such an append has one message.
 	DedupID string
-	// Transaction, if not empty, names the transaction of an append or an end-transaction. After an end, it may name the next one.
+	// Transaction, if not empty, names the transaction of an append, a store-bookmark or an end-transaction. After an end,
+	// it may name the next one.
 	Transaction string
 	Committed   *bool // for end-transaction; false asks for an abort
 	// Wire is nil unless a recorder has seen the request on its way to the broker.
@@ -190,6 +192,13 @@ type Record struct {
 	At        *Position
 	Payload   op.Payload
 	Timestamp *op.Timestamp
+	// Outside marks a message that a client outside the history has appended while it was recorded.
+	Outside bool
+}
+
+// ReadsOutside reports whether a poll has returned a message with Record.Outside.
+func (o *Op) ReadsOutside() bool {
+	return slices.ContainsFunc(o.Answer.Records, func(r Record) bool { return r.Outside })
 }
 
 func orZero[T any](p *T) (value T) {

@@ -7,7 +7,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Transaction is what a whole history shows of the end of a transaction. Each of its appends refers to it, so the
+// Transaction is what a whole history shows of the end of a transaction. Each of its writes refers to it, so the
 // checker needs no end-transaction in the same partition, or in an excerpt.
 type Transaction struct {
 	// Ends holds the requests that may have ended it, by call. Only the last can have been acknowledged.
@@ -28,7 +28,7 @@ func (t *Transaction) Acknowledgement() *Op {
 	return nil
 }
 
-// LinkTransactions sets the field Transaction of the appends in a whole history.
+// LinkTransactions sets the field Transaction of the appends and the store-bookmarks in a whole history.
 func LinkTransactions(ops []Op) {
 	var requests []*Op
 	hasEnds := false
@@ -40,7 +40,7 @@ func LinkTransactions(ops []Op) {
 		}
 	}
 	slices.SortStableFunc(requests, func(a, b *Op) int { return cmp.Compare(a.Call, b.Call) })
-	open := map[string][]*Transaction{} // an append after an unanswered end may begin another one
+	open := map[string][]*Transaction{} // a write after an unanswered end may begin another one
 	for _, o := range requests {
 		name := o.Ask.Transaction
 		if o.F == EndTransaction {
@@ -56,6 +56,7 @@ func LinkTransactions(ops []Op) {
 		o.Transaction = open[name][len(open[name])-1]
 	}
 	inferCommits(ops, requests)
+	inferCommitsFromBookmarks(ops, requests)
 }
 
 // maxUnended limits the earlier transactions of a name to which an end may still apply.
@@ -99,6 +100,53 @@ func inferCommits(ops []Op, requests []*Op) {
 			if t := undecided[message{ops[i].Partition, r.Payload}]; t != nil && ops[i].Ask.ReadCommitted {
 				t.Committed = true
 			}
+		}
+	}
+}
+
+// inferCommitsFromBookmarks does the same for a transaction of which a reader got a bookmark. No other request may have
+// stored that offset, and an earlier reply must have shown another, because the history may begin with any.
+func inferCommitsFromBookmarks(ops []Op, requests []*Op) {
+	type bookmark struct {
+		partition op.Partition
+		key       string
+	}
+	type value struct {
+		bookmark
+		offset int64
+	}
+	valueOf := func(o *Op) value {
+		return value{bookmark{o.Partition, o.Ask.Key}, max(cmp.Or(o.Ask.At, o.Answer.Position, At(-1)).Offset, -1)}
+	}
+	undecided := map[value]*Transaction{}
+	for _, o := range requests {
+		if t := o.Transaction; o.F == StoreBookmark && !t.Committed && t.CommitCall != Never && o.Ask.At.Offset >= 0 {
+			undecided[valueOf(o)] = t
+		}
+	}
+	if len(undecided) == 0 {
+		return
+	}
+	first := map[bookmark]*Op{} // the first reply that has shown or replaced it
+	for _, o := range Effective(ops) {
+		if o.Ask.AutoCommit {
+			return // a poll may have stored any offset
+		}
+		stores := o.F == StoreBookmark
+		if stores && undecided[valueOf(o)] != o.Transaction {
+			delete(undecided, valueOf(o))
+		}
+		shows := o.F == GetBookmark || stores && o.Transaction == nil
+		if b := (bookmark{o.Partition, o.Ask.Key}); shows && o.HasAnswer() && o.Answer.Code == op.OK && (first[b] == nil || o.Return < first[b].Return) {
+			first[b] = o
+		}
+	}
+	for _, o := range Effective(ops) {
+		if o.F != GetBookmark || !o.HasAnswer() || o.Answer.Code != op.OK {
+			continue
+		}
+		if v := valueOf(o); undecided[v] != nil && first[v.bookmark].Return < o.Call && valueOf(first[v.bookmark]) != v {
+			undecided[v].Committed = true
 		}
 	}
 }

@@ -21,6 +21,12 @@ type Wire struct {
 	Tombstones []uint32
 	// Replica identifies the replica that has served a poll, or is 0. A replica that has lost its log needs a new number.
 	Replica uint32
+	// Stable marks a get-bookmark that succeeds only while no open transaction has stored the bookmark.
+	Stable bool
+	// Fences marks an abort by a newer producer. No later commit of the transaction's name may succeed.
+	Fences bool
+	// Unmarked marks an end in a partition of which the transaction has only stored bookmarks. That log gets no marker.
+	Unmarked bool
 
 	// The reader of a history derives the remaining fields from the limits of the topic.
 

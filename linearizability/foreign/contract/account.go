@@ -195,9 +195,15 @@ func (a *accountant) tallyCommits() {
 		case !o.HasAnswer():
 		case o.F == operation.StoreBookmark:
 			commits = append(commits, o)
+			if o.Transaction == nil || o.Transaction.Committed {
+				g.lastStored = max(g.lastStored, o.Return)
+			}
 		case o.F == operation.GetBookmark:
 			value := committed(o.Answer.Position)
 			g.reads, g.lastShown[value] = append(g.reads, o.Call), max(g.lastShown[value], o.Return)
+			if o.Wire().Stable {
+				g.lastStable = max(g.lastStable, o.Call)
+			}
 		}
 	}
 	for _, g := range groups {
@@ -205,8 +211,28 @@ func (a *accountant) tallyCommits() {
 	}
 	for _, o := range commits {
 		g := groups[o.Ask.Key]
-		a.count(&a.Commits, o, g.isReadBack(o), func() bool { return g.isReplaced(o) || a.deletedUnread(o.Return) })
+		if o.Transaction != nil {
+			a.tallyTransactional(g, o)
+		} else {
+			a.count(&a.Commits, o, g.isReadBack(o), func() bool { return g.isReplaced(o) || a.deletedUnread(o.Return) })
+		}
 	}
+}
+
+// tallyTransactional counts a commit as acknowledged from the reply to the end of its transaction. Unless a read waits for
+// the marker, only a later commit explains why it shows something else.
+func (a *accountant) tallyTransactional(g *groupOps, o *operation.Op) {
+	end := o.Transaction.Acknowledgement()
+	if end == nil || !o.Transaction.Committed {
+		a.count(&a.Commits, o, o.Transaction.Committed && g.isReadBack(o), func() bool { return true })
+		return
+	}
+	whole := *o
+	whole.Return = end.Return
+	a.count(&a.Commits, o, g.isReadBack(&whole), func() bool {
+		explained := g.lastStable > end.Return || g.lastStored > o.Return || len(g.deletions) > 0
+		return explained && g.isReplaced(&whole) || a.deletedUnread(end.Return)
+	})
 }
 
 // groupOps holds what concerns the commits of one group.
@@ -214,6 +240,8 @@ type groupOps struct {
 	reads     []int64         // their calls, sorted
 	lastShown map[int64]int64 // the last return of a read, by the offset that it shows
 	deletions []*operation.Op
+	// lastStable is the last call of a stable read, and lastStored the last return of a commit that has taken effect.
+	lastStable, lastStored int64
 }
 
 // committed returns -1 for no commit, as a read does.

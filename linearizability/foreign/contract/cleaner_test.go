@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -202,5 +203,33 @@ func TestHarmsOfACleaner(t *testing.T) {
 			found++
 		}
 		require.Greater(t, found, runs/3, class)
+	}
+}
+
+func TestBookmarksOfTransactions(t *testing.T) {
+	const (
+		before = "process,call,return,f,key,at,position,transactional_id,committed\np,1,2,OffsetCommit,g,1,,,\np,3,4,OffsetCommit,g,5,,x,\n"
+		commit = "p,7,8,EndTxn,,,,x,true\n"
+		unsure = "p,7,,EndTxn,,,,x,true\n"
+		calm   = "nemesis,9,9,settled,,,,,\n"
+	)
+	read := func(time, offset int) string {
+		return fmt.Sprintf("c,%d,%d,OffsetFetch,g,,%d,,\n", time, time+1, offset)
+	}
+	for rows, want := range map[string]verdict.Verdict{
+		read(5, 1) + commit + read(10, 1) + read(12, 5):             verdict.Pass,
+		read(5, 5) + commit:                                         verdict.Fail,
+		commit + read(10, 1):                                        verdict.Undecided,
+		commit + calm + read(10, 1):                                 verdict.Fail,
+		commit + read(10, 5) + read(12, 1):                          verdict.Fail,
+		"p,7,8,EndTxn,,,,x,false\n" + read(10, 5):                   verdict.Fail,
+		unsure + read(10, 1) + read(12, 5):                          verdict.Pass,
+		"q,5,6,OffsetCommit,g,7,,,\n" + commit + calm + read(10, 7): verdict.Pass,
+		"q,5,6,OffsetCommit,g,7,,,\n" + commit + calm + read(10, 5): verdict.Fail,
+		"p,5,6,OffsetCommit,g,9,,x,\n" + commit + read(10, 5):       verdict.Fail,
+	} {
+		report, err := Check(t.Context(), strings.NewReader(before+rows), "kafka")
+		require.NoError(t, err)
+		require.Equal(t, want, report.Total.Verdict, "%s%s", rows, report.Total.Reason)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"purgelab/linearizability/check"
@@ -24,6 +25,7 @@ func (h *History) addLifecycle(r *check.Result) {
 	}
 	switch {
 	case r.Verdict != verdict.Fail:
+	case h.endsTransaction(r.Line): // a coordinator answers that, whatever has become of the topic
 	case life.Basis == lifecycle.Tentative:
 		file, line := h.Locate(r.Line)
 		leaveUndecided(r, check.Property, fmt.Sprintf("the reply at %s:%d could not be placed before or after the topic's deletions, and the search has not ruled out every timing; "+
@@ -44,6 +46,10 @@ func (h *History) addLifecycle(r *check.Result) {
 	case r.Verdict == verdict.Pass, r.Verdict == verdict.Undecided && (p.Kind == lifecycle.LongDelay || p.Kind == lifecycle.StuckConsumer):
 		leaveUndecided(r, check.Property, h.wordProblem(p))
 	}
+}
+
+func (h *History) endsTransaction(line int) bool {
+	return slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return o.Line == line && o.F == operation.EndTransaction })
 }
 
 // leaveUndecided replaces the verdict of a result, and drops what supported it.

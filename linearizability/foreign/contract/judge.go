@@ -142,11 +142,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 			unserved = append(unserved, note...)
 		}
 		topology.addOmissions(&r)
-		if rep.Account != nil && r.Verdict == verdict.Fail {
-			if poll := topology.unrecordedWrite(part); poll != nil {
-				leaveUndecided(&r, check.Property, topology.wordUnrecordedWrite(poll))
-			}
-		}
+		topology.doubtLoss(&r, p)
 		if rep.Account != nil {
 			account, missing := topology.account(part, p.Retention)
 			rep.Account.Records.add(account.Records)
@@ -176,7 +172,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	} else if rep.Total.Verdict == verdict.Fail {
 		rep.Account = nil
 	}
-	rep.NotJudged = slices.Concat(rep.NotJudged, c.given(), c.givenByTopic(h, parts), h.listOmissions(), h.Notes)
+	rep.NotJudged = slices.Concat(rep.NotJudged, c.given(), c.givenByTopic(h, parts), h.listOtherWriters(parts), h.listOmissions(), h.Notes)
 	if rep.NotJudged == nil {
 		rep.NotJudged = []NotJudged{}
 	}

@@ -43,7 +43,7 @@ func surveyOf(ops []operation.Op) survey {
 	var s survey
 	for i := range ops {
 		o := &ops[i]
-		if o.Ask.NoReply && o.F != operation.EndTransaction {
+		if o.Ask.NoReply && (o.F == operation.Append || o.Ask.Transaction == "") {
 			s.noReply++
 		}
 		if o.Outcome != operation.Answered && o.Outcome != operation.Accepted {

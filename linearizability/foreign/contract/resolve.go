@@ -73,7 +73,7 @@ func splitByRules(ctx context.Context, h lifecycle.History) (map[op.Partition][]
 	for _, o := range h.Ops {
 		topic := h.TopicOf(o.Partition)
 		if rules := byTopic[topic]; nameOf[topic] == "" {
-			nameOf[topic] = fmt.Sprint(o.Under().Allow, rules.Holes, rules.Compacts())
+			nameOf[topic] = fmt.Sprint(o.Under().Allow, rules.Holes, rules.OtherWriters, rules.Compacts())
 			rulesOf[nameOf[topic]] = rules
 		}
 		if o.F != operation.EndTransaction { // a coordinator answers it, whatever has become of the topic

@@ -35,7 +35,6 @@ type topology struct {
 	// decisiveOmissions holds the omissions that prevent a pass of the topic that they name.
 	decisiveOmissions map[string][]*foreign.Omission
 	payloadsRead      func() map[payloadIn]bool
-	payloadsSent      func() map[op.Payload]bool
 }
 
 func newTopology(h *History, ops []operation.Op) *topology {
@@ -50,7 +49,6 @@ func newTopology(h *History, ops []operation.Op) *topology {
 		return calls
 	})
 	t.payloadsRead, t.decisiveOmissions, t.topicDeletions = sync.OnceValue(h.findPayloadsRead), map[string][]*foreign.Omission{}, map[string][]*operation.Op{}
-	t.payloadsSent = sync.OnceValue(h.findPayloadsSent)
 	for i := range h.Availability.Omissions {
 		if o := &h.Availability.Omissions[i]; o.Undecided && o.Topic != "" {
 			t.decisiveOmissions[o.Topic] = append(t.decisiveOmissions[o.Topic], o)

@@ -82,13 +82,14 @@ var rejections = []KafkaError{
 }
 
 // validations are the errors that a broker gives to one attempt of a request before it writes (UnifiedLog.append,
-// OffsetMetadataManager.commitOffset). So are those for which the client is responsible.
+// OffsetMetadataManager.commitOffset and deleteOffsets). So are those for which the client is responsible.
 var validations = map[string][]KafkaError{
 	operation.Append: {
 		"OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", "INVALID_TXN_STATE", "INVALID_REQUIRED_ACKS", "INVALID_TOPIC_EXCEPTION",
 		"UNSUPPORTED_COMPRESSION_TYPE", "UNSUPPORTED_FOR_MESSAGE_FORMAT",
 	},
-	operation.StoreBookmark: {"GROUP_ID_NOT_FOUND", "INVALID_GROUP_ID"},
+	operation.StoreBookmark:  {"GROUP_ID_NOT_FOUND", "INVALID_GROUP_ID"},
+	operation.DeleteBookmark: {"INVALID_GROUP_ID"},
 }
 
 // Cause returns who is responsible if a broker keeps giving the error to the request f.

@@ -7,7 +7,7 @@ import (
 	"purgelab/model/operation"
 )
 
-var wireFields = [...]string{"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms", "keys", "tombstones", "replica"}
+var wireFields = [...]string{"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms", "keys", "tombstones", "replica", "stable", "fences", "unmarked"}
 
 // wire decodes the field on_wire. It refuses unknown members, because ignoring one could change the verdict.
 func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
@@ -23,6 +23,12 @@ func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
 			err = Unsigned(x, &w.Connection)
 		case name == "unreplicated":
 			err = Truth(x, &w.Unreplicated)
+		case name == "stable":
+			err = Truth(x, &w.Stable)
+		case name == "fences":
+			err = Truth(x, &w.Fences)
+		case name == "unmarked":
+			err = Truth(x, &w.Unmarked)
 		case name == "held":
 			err = NotNegative(x, &w.Held)
 		case name == "acknowledged":

@@ -234,7 +234,7 @@ func (s *placement) fits(r *request, n int) bool {
 	case r.first == unknown:
 		return true
 	case r.F == operation.Poll:
-		return !slices.ContainsFunc(r.Answer.Records, func(record operation.Record) bool { return !s.mayHold(n, record.At.Offset, record.Payload) })
+		return !slices.ContainsFunc(r.Answer.Records, func(record operation.Record) bool { return !s.mayHold(n, record) })
 	}
 	for k, payload := range r.Ask.Payloads {
 		if s.isTaken(n, r.first+int64(k), payload, r.Ask.Sequence) {
@@ -253,13 +253,15 @@ func (s *placement) mayReach(r *request, end int64, n int) bool {
 	return spare >= 0
 }
 
-// mayHold reports whether life n may have a payload at an offset. The first life may have records from before the history.
-func (s *placement) mayHold(n int, at int64, payload op.Payload) bool {
+// mayHold reports whether life n may have a record. The first life may have records from before the history, and any
+// life those of another writer.
+func (s *placement) mayHold(n int, record operation.Record) bool {
+	at, payload := record.At.Offset, record.Payload
 	stores := func(a *request) bool {
 		k := at - a.first
 		return s.mayRepeat(a, n) || s.spans[a.index].has(n) && (a.first == unknown || 0 <= k && at < a.next && a.Ask.Payloads[k] == payload)
 	}
-	return !s.isTaken(n, at, payload, nil) && (n == 0 && at < s.base || slices.ContainsFunc(s.appends[payload], stores))
+	return !s.isTaken(n, at, payload, nil) && (record.Outside || n == 0 && at < s.base || slices.ContainsFunc(s.appends[payload], stores))
 }
 
 // isTaken reports whether life n has another payload at an offset. A retry with the same sequence number gets the same offset.

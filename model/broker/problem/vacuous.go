@@ -39,6 +39,9 @@ func (p *Partition) Blank() string {
 	if m := p.heldUp(); m != nil && !p.MayLackReads {
 		return fmt.Sprintf("read_committed never got %s, and only a transaction that may not have closed explains that; record a settled event, and poll after it", m)
 	}
+	if o := p.heldUpBookmark(); o != nil && !p.MayLackReads {
+		return fmt.Sprintf("no read showed the bookmark of %s that a transaction committed, and only a late marker explains that; record a settled event, and read after it", operation.Printable(o.Ask.Key))
+	}
 	mayBeGet := func(o *operation.Op) bool {
 		return p.Kind == broker.Stream && !p.Cursors && !p.Opaque && o.Ask.Strategy == op.AtOffset && o.Ask.Max == nil && request.IsEmptyPoll(o)
 	}

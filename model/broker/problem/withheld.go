@@ -74,6 +74,31 @@ func (p *Partition) heldUp() *machine.Message {
 	return nil
 }
 
+// heldUpBookmark returns the last write of a consumer's bookmark if a transaction has committed it, and the last read
+// after that shows another. Otherwise it returns nil.
+func (p *Partition) heldUpBookmark() *operation.Op {
+	writes, reads := map[string]*operation.Op{}, map[string]*operation.Op{}
+	for _, i := range p.EffectiveByCall(func(o *operation.Op) bool { return o.Ask.Key != "" && !request.Refused(o) }) {
+		switch o := &p.Ops[i]; {
+		case o.F == operation.GetBookmark && request.Granted(o):
+			reads[o.Ask.Key] = o
+		case o.Writes() && (o.Transaction == nil || o.Transaction.CommitCall != operation.Never):
+			writes[o.Ask.Key] = o
+		}
+	}
+	for _, key := range p.Names {
+		write, read := writes[key], reads[key]
+		if write == nil || read == nil || write.F != operation.StoreBookmark || write.Transaction == nil || !request.Granted(write) {
+			continue
+		}
+		end := write.Transaction.Acknowledgement()
+		if write.Transaction.Committed && end != nil && end.Return < read.Call && offsets.Of(read.Answer.Position) != offsets.Of(write.Ask.At) {
+			return write
+		}
+	}
+	return nil
+}
+
 // mayRemove reports whether a removal can have selected m. A late purge could explain the loss of any message
 // that was sent after its acknowledgement, so it does not count for those.
 func (p *Partition) mayRemove(removal *operation.Op, m *machine.Message) bool {

@@ -20,6 +20,8 @@ type bookmark struct {
 	// peak is the highest offset from which the consumer has resumed; see blindPoll.
 	peak int64
 	by   int32 // the operation that set it
+	// pending holds the values that transactions have stored since, the newest first.
+	pending *pendingBookmark
 }
 
 // absent is the bookmark value of a consumer that has no stored offset. It is lower than every real
@@ -66,10 +68,14 @@ func (m *Model) describeBookmark(b offsets.Span) string {
 // range of stored offsets that would explain the reply. bookmarkIn narrows the model's possible
 // values to that range, and returns false if none is left.
 func (x *logStep) bookmarkIn(shown offsets.Span) bool {
-	if x.mark.Narrow(shown) {
+	// Of several values that fit, the oldest leaves the most for later reads.
+	if x.closedPending() == nil && x.mark.Narrow(shown) || x.takePending(shown) {
+		if x.Wire().Stable { // every transaction that has stored the bookmark has ended
+			x.mark.pending = nil
+		}
 		return true
 	}
-	if x.Violation == nil {
+	if x.Violation == nil || x.rejectIfTransactional(shown) {
 		return false
 	}
 	class, cited := broker.FreshSkipped, machine.By(x.mark.by)
@@ -113,7 +119,7 @@ func (x *logStep) earlierCommit() int32 {
 }
 
 func (x *logStep) setBookmark(to offsets.Span) {
-	x.mark.Span, x.mark.by = to, x.Index
+	x.mark.Span, x.mark.by, x.mark.pending = to, x.Index, nil
 	if x.model.tracksPeak[x.Key] {
 		x.mark.peak = max(x.mark.peak, to.Hi+1)
 	}
@@ -183,7 +189,11 @@ func (x *logStep) storeBookmark() bool {
 	case !x.reaches(at + 1):
 		return x.Reject(broker.WrongAcceptance, machine.By(x.endBy), "bookmark %s was stored, but the log ends at %d", x.Ask.At, x.end)
 	}
-	x.setBookmark(offsets.Exactly(max(at, absent)))
+	if x.Transaction != nil {
+		x.addPending(max(at, absent))
+	} else {
+		x.setBookmark(offsets.Exactly(max(at, absent)))
+	}
 	return true
 }
 

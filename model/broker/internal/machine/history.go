@@ -87,6 +87,7 @@ func NewHistory(rules broker.Rules, ops []operation.Op) *History {
 	p.checkSupported()
 	p.Expiry = p.expiries()
 	p.indexTransactions()
+	p.checkFences()
 	p.checkIsolation()
 	p.indexSubjects()
 	p.checkCompaction()

@@ -27,6 +27,8 @@ type Message struct {
 	// Recurs says that a poll may have read another copy of it.
 	Recurs    bool
 	Tombstone bool
+	// Outside says that another writer has appended it during the history.
+	Outside bool
 	// Transaction is nil for a message outside any.
 	Transaction *Transaction
 
@@ -125,6 +127,7 @@ func (p *History) indexMessages() {
 			p.indexAppend(i, byPayload)
 		}
 	}
+	outside := p.indexOutside()
 	lookUp := func(payload op.Payload, i int32) *Message {
 		m := byPayload[payload]
 		if m == nil {
@@ -140,8 +143,12 @@ func (p *History) indexMessages() {
 		switch o := &p.Ops[i]; {
 		case o.F == operation.Poll && request.Granted(o):
 			p.MessagesOf[i] = p.newList(len(o.Answer.Records))
-			for k := range o.Answer.Records {
-				p.MessagesOf[i][k] = lookUp(o.Answer.Records[k].Payload, i)
+			for k, r := range o.Answer.Records {
+				if r.Outside {
+					p.MessagesOf[i][k] = outside[placeOf(r)]
+				} else {
+					p.MessagesOf[i][k] = lookUp(r.Payload, i)
+				}
 			}
 			p.indexPoll(i)
 		case (o.F == operation.Settle || o.F == operation.Return) && o.Outcome != operation.NoEffect:
@@ -295,7 +302,7 @@ func (p *History) reportMoved(poll int32, m *Message, at int64) {
 func (p *History) indexPositions() {
 	p.ByPosition = make([]*Message, 0, len(p.Messages))
 	for _, m := range p.Messages {
-		if m.AppendedBy == NoOp && len(m.Readers) > 0 && p.Creation != NoOp {
+		if m.AppendedBy == NoOp && len(m.Readers) > 0 && p.Creation != NoOp && !m.Outside {
 			p.Report(broker.Invented, m.Readers[0], By(p.Creation), "%s was read from the new topic, but no operation appended it there", m)
 		}
 		if m.At != offsets.Unknown && p.Kind != broker.Queue {
@@ -315,7 +322,7 @@ func (p *History) indexPositions() {
 				"position %s holds both %s and %s", p.Position(m.At), other, m)
 		case m.AppendedBy != NoOp:
 			appended = cmp.Or(appended, m)
-		case unique && appended != nil:
+		case unique && appended != nil && !m.Outside:
 			p.Report(broker.Invented, m.PlacedBy, By(appended.AppendedBy), "%s was read at %s, but no operation appended it", m, p.Position(m.At))
 		default:
 			p.Preexisting = append(p.Preexisting, m)

@@ -66,6 +66,7 @@ func (p *History) indexTransactions() {
 		return
 	}
 	p.addEarlierTransaction()
+	p.addOutsideTransaction()
 	slices.SortStableFunc(p.Transactions, func(a, b *Transaction) int { return cmp.Compare(a.firstOffset(), b.firstOffset()) })
 	p.closeByReads()
 }
@@ -96,6 +97,11 @@ func (p *History) markerDeadline(t *operation.Transaction) int64 {
 		return end.Under().NextSettled
 	}
 	return min(end.Under().NextSettled, p.MarkerDeadline(end.Return))
+}
+
+// IsClosedBefore reports whether every partition must have the marker of a transaction before the given time.
+func (p *History) IsClosedBefore(t *operation.Transaction, time int64) bool {
+	return p.markerDeadline(t) < time
 }
 
 // addEarlierTransaction adds one that stands for those from before the history, which may hold up a reader too.
@@ -157,7 +163,10 @@ func (p *History) TransactionBefore(offset int64) *Transaction {
 }
 
 // EndOf returns the last end of a transaction, or NoOp if the partition does not have it.
-func (p *History) EndOf(t *Transaction) int32 {
+func (p *History) EndOf(t *Transaction) int32 { return p.LastEnd(t.Transaction) }
+
+// LastEnd is EndOf for a transaction that need not have a message in the partition.
+func (p *History) LastEnd(t *operation.Transaction) int32 {
 	if len(t.Ends) == 0 {
 		return NoOp
 	}
@@ -165,6 +174,20 @@ func (p *History) EndOf(t *Transaction) int32 {
 	return int32(slices.IndexFunc(p.Ops, func(o operation.Op) bool {
 		return o.F == operation.EndTransaction && o.Call == end.Call && o.Ask.Transaction == end.Ask.Transaction
 	}))
+}
+
+// checkFences reports a commit that is acknowledged after a newer producer has aborted its transaction.
+func (p *History) checkFences() {
+	fences := map[string]int32{}
+	for _, i := range p.EffectiveByCall(func(o *operation.Op) bool { return o.F == operation.EndTransaction && request.Granted(o) }) {
+		o := &p.Ops[i]
+		switch fence, fenced := fences[o.Ask.Transaction]; {
+		case fenced && *o.Ask.Committed && p.Ops[fence].Return < o.Call:
+			p.Report(broker.WrongAcceptance, i, By(fence), "the commit was acknowledged, although a newer producer had aborted its transaction")
+		case !fenced && o.Wire().Fences:
+			fences[o.Ask.Transaction] = i
+		}
+	}
 }
 
 // checkIsolation reports the read_committed reads that show what had not been committed.
