@@ -194,6 +194,8 @@ func (t *table) set(v *fields.Values, column string, cell *form.Value) (err erro
 			err = fields.Gauge(column, cell, &v.Op.Answer)
 		} else if operation.IsGauge(column) {
 			t.notes.leaveUnused(column, v.Op.F)
+		} else if !t.mayHave(operation.FieldIsolation) {
+			err = fields.RefuseByValue(column, cell, &v.Op, t.absent)
 		}
 	}
 	return err

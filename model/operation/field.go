@@ -61,14 +61,12 @@ const (
 	FieldResumeAt
 )
 
-// RequestFields is the set of the request fields that precede those of a reply.
-const RequestFields = FieldCode - 1
+// RequestFields is the set of the fields of a request.
+const RequestFields = (FieldCode - 1) | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply | FieldOnWire |
+	FieldTombstone | FieldTransaction | FieldCommitted | FieldIsolation
 
 // OfRequest reports whether s contains a field of a request.
-func (s Fields) OfRequest() bool {
-	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply | FieldOnWire |
-		FieldTombstone | FieldTransaction | FieldCommitted | FieldIsolation)
-}
+func (s Fields) OfRequest() bool { return s.Has(RequestFields) }
 
 // FieldNames holds the name of each field, in the order of the constants. These are the columns of
 // a table and the keys of a JSON event, except that a JSON request calls at_time "timestamp".

@@ -38,10 +38,16 @@ var synonyms = func() map[string]synonym {
 		{fields: operation.FieldKeep}:                 "max_len",
 		{fields: operation.FieldSubject}:              "filter",
 		{fields: operation.FieldCount}:                "purged removed deleted message_count",
+		{fields: operation.FieldIsolation}:            "isolation",
+		{fields: operation.FieldTransaction}:          "txn txn_id tx_id",
+		{fields: operation.FieldTombstone}:            "is_tombstone",
+		{fields: operation.FieldDedupID}:              "dedup dedup_key deduplication_id idempotency_key nats_msg_id",
 
-		{operation.FieldPosition, true}: "id message_id msg_id entry_id index lsn",
-		{messages, true}:                "message msg value data body entries items",
-		{operation.FieldCode, true}:     "error err error_code",
+		{operation.FieldTransaction, true}: "tx transaction transactional",
+		{operation.FieldTombstone, true}:   "null_value value_null is_null delete_marker",
+		{operation.FieldPosition, true}:    "id message_id msg_id entry_id index lsn",
+		{messages, true}:                   "message msg value data body entries items",
+		{operation.FieldCode, true}:        "error err error_code",
 
 		{operation.FieldPosition | operation.FieldRecords, true}: "result reply response",
 	} {
@@ -69,6 +75,10 @@ func synonymOf(name string) synonym {
 		s.fields = positions
 	case contains("payload", "records"):
 		s.fields = messages
+	case contains("isolation", "readcommitted", "readuncommitted"):
+		s.fields = operation.FieldIsolation
+	case contains("tombstone"):
+		s.fields = operation.FieldTombstone
 	}
 	if s.fields == 0 || slices.ContainsFunc(operation.FieldNames, func(known string) bool { return name != known && resembles(name, known) }) {
 		return synonym{} // IgnoreField reports a misspelling
@@ -85,6 +95,16 @@ func NamesPosition(name string) bool {
 	return !s.doubtful && s.fields.Has(operation.FieldPosition) && !s.fields.Has(operation.FieldSequence)
 }
 
+// RefuseByValue returns an error if a field of an unrelated name has a value that only an isolation level can have, and the
+// operation o lacks that.
+func RefuseByValue(name string, value *form.Value, o *operation.Op, missing operation.Fields) error {
+	const level = "read_committed"
+	if len(value.Text) > len(level) || !missing.Has(o.Kind().Arguments()&operation.FieldIsolation) || squeeze(value.Text) != squeeze(level) {
+		return nil
+	}
+	return value.Errorf(`%s may mean "isolation_level" on this %s: rename the field %q to that, or remove it`, value, o.F, name)
+}
+
 // Extra is a field whose name is not that of a known field.
 type Extra struct{ Name, Value *form.Value }
 
@@ -95,6 +115,7 @@ func (x Extra) namesConsumer() bool { return MayMean(x.Name.Text) == operation.F
 func uses(o *operation.Op) (all, essential operation.Fields) {
 	k := o.Kind()
 	all, essential = k.Arguments(), k.Required|operation.FieldCode
+	essential |= all & (operation.FieldIsolation | operation.FieldTransaction | operation.FieldTombstone) // each changes what a read may lack
 	if o.Ask.Session != 0 && k.Writes {
 		all |= operation.FieldSequence
 	}

@@ -240,6 +240,9 @@ func (e *Event) decodeValue(d *fields.Decoder, v *form.Value) (err error) {
 			}
 		case field == 0:
 			err = d.IgnoreField(key, operation.FieldNames, fields.HasField(v))
+			if err == nil && !fields.HasField(v)(operation.FieldIsolation.String()) {
+				err = fields.RefuseByValue(key.Text, x, &e.Op, e.missing())
+			}
 		case x.Kind == form.Nil, field == operation.FieldNote && (invoke || x.Kind != form.String):
 		case e.Written.Has(field):
 			err = key.Errorf("field %s is given twice", name)
