@@ -37,8 +37,8 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's delivery limit, for --allow delivery-limit")
 	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age, ack_wait, unacked")
 	fs.StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
-		"maximum `delay` between the acknowledgement of a purge, or under kafka of a topic's deletion, and its effect: a number in the history's time unit, "+
-			"or a duration (under iggy and kafka, a pass assumes at most "+contract.DefaultDeletionDelay+" by default)")
+		"maximum `delay` between the acknowledgement of a purge, or under kafka of a topic's deletion, and its effect, or else by which a read lags: "+
+			"a number in the history's time unit, or a duration (a pass assumes at most "+contract.DefaultDeletionDelay+" by default)")
 	fs.StringVar(&f.timeUnit, "time-unit", "", "`unit` of the history's numeric times, which a duration such as age=5s needs: "+strings.Join(foreign.TimeUnits, ", "))
 	completeList(cmd, "time-unit", foreign.TimeUnits)
 }

@@ -96,6 +96,7 @@ func (r *Reader) applyNemesis(ops []operation.Op) error {
 		return nil
 	}
 	slices.SortStableFunc(r.nemesis, func(a, b nemesisEvent) int { return a.time.compare(b.time) })
+	r.source.outages = outagesOf(r.nemesis)
 	var t timeline
 	declaresNoFault := false
 	for _, e := range r.nemesis {

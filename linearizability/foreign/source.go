@@ -20,6 +20,7 @@ type Source struct {
 	processes, partitions map[int]string
 	topics                map[op.Partition]string
 	limits                map[op.Partition][]limitsPeriod // the latest period first
+	outages               []outage
 	clock                 clock
 	times                 []stamp // time of each instant, from 1; nil if instants equal times
 	untimed               bool    // instants are event numbers, not times
@@ -95,6 +96,17 @@ func (s *Source) After(by, unit string) (func(instant int64) int64, error) {
 			return stamp{whole: instant}.plus(delay).whole
 		}
 		return s.instantAt(s.times[instant-1].plus(delay))
+	}, nil
+}
+
+// Reaches is like After, but its function returns the first instant at which the delay has passed.
+func (s *Source) Reaches(by, unit string) (func(instant int64) int64, error) {
+	delay, err := s.parseDelay(by, unit)
+	if err != nil {
+		return nil, err
+	}
+	return func(instant int64) int64 {
+		return min(s.instantBefore(s.stampOf(instant).plus(delay)), operation.Never-1) + 1
 	}, nil
 }
 

@@ -7,7 +7,7 @@ import "purgelab/model/operation"
 //
 // A JetStream-style stream enforces its size limits before it acknowledges an append
 // (limits.go in package stream). Expiry by age, and all retention of other brokers, runs in the background
-// and may be arbitrarily late. For those, the checker computes from the history the earliest time at
+// and may be late. For those, the checker computes from the history the earliest time at
 // which each message may be removed. After that time, a reply may show that the message is gone.
 type Limits struct {
 	Messages, Bytes int64
@@ -19,6 +19,9 @@ type Limits struct {
 	// Aged maps an append's call time to the last instant at which its messages are within the age
 	// limit.
 	Aged func(called int64) int64
+	// Enforced maps the time at which a message exceeds a limit to that after which a settled broker must not have it. It is
+	// nil for a broker that removes only whole segments.
+	Enforced func(exceeded int64) int64
 	// Stated says that the history states limits of its own, which may have removed a message; see operation.Op.Expires.
 	Stated bool
 	// TombstonesAged is the same for the retention of tombstones. If it is nil, that retention is 0.
@@ -28,6 +31,8 @@ type Limits struct {
 	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
 	// nothing; see ackwait.go in package stream.
 	AckDeadline func(delivered int64) int64
+	// AckWaitPassed maps it to the first instant at which that wait has passed. It is set together with AckDeadline.
+	AckWaitPassed func(delivered int64) int64
 	// Unacked is a consumer's window: with that many unacknowledged messages, it gets no new one. It removes
 	// nothing either; see unacked.go in package stream.
 	Unacked int64

@@ -29,7 +29,7 @@ var promises = map[Class]string{
 	UnrequestedPurge:  "a purge request begins one generation, and nothing else begins any",
 	MalformedReply:    "a reply has the fields that the contract gives it",
 	"":                "every reply is the one that the contract gives at some instant between its call and its return",
-	LimitExceeded:     "a stream is within its limits on size when it acknowledges an append",
+	LimitExceeded:     "a stream is within its limits on size when it acknowledges an append, and a settled broker is within all its limits",
 	DeletedConsumer:   "a deleted consumer gets no message until it is created again",
 	DeletedTopic:      "a deleted topic is absent until it is created again",
 	NotRedelivered:    "a stored message that is not acknowledged is delivered again after its ack wait",

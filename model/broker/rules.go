@@ -14,6 +14,8 @@
 // Package model is the reference model, which replays the orders found for replicas.
 package broker
 
+import "purgelab/model/operation"
+
 // Kind selects the model of a broker: a log, a stream or a queue.
 type Kind uint8
 
@@ -34,6 +36,9 @@ type Rules struct {
 	Holes      bool // positions need not be consecutive
 	// Limits apply to a Log and to a Stream.
 	Limits Limits
+	// Horizon returns the earliest instant whose state a read may show under StaleReads, LaggingConsumers or UndoneCuts.
+	// If it is nil, or returns 0, the read may lag by any time.
+	Horizon func(read *operation.Op) int64
 	// RemovedBefore is the time of a deletion of the topic that another partition's history records, or 0. No poll
 	// needs to return the messages that were acknowledged before it.
 	RemovedBefore int64

@@ -120,7 +120,7 @@ var Kinds = []Kind{
 			bySubject, {Field: FieldAtTime, Need: Need{Feature: FeatureProducerTime}},
 			{Field: FieldRollup, Contracts: NATS, Need: declared(FeatureRollup)},
 			{Field: FieldDedupID, Contracts: NATS | Kafka, Need: declared(FeatureDedupID)},
-			{Field: FieldTombstone, Contracts: rising, Need: Need{Feature: FeatureTombstones}},
+			{Field: FieldTombstone, Contracts: rising | Pulsar, Need: Need{Feature: FeatureTombstones}},
 			{Field: FieldTransaction, Contracts: rising, Need: Need{Feature: FeatureTransactions}},
 		},
 	}, {

@@ -133,14 +133,14 @@ func withSomeAllowances(t *testing.T, name string, r *rand.Rand) Contract {
 	return find(t, name, names...)
 }
 
-// find returns a contract with exactly the given allowances, under which a commit is the last offset read and a purge
-// may take any time. questions_test.go tests the defaults.
+// find returns a contract with exactly the given allowances, under which a commit is the last offset read, a delay
+// has no bound and only a limit compacts. questions_test.go tests the defaults.
 func find(t *testing.T, name string, allow ...string) Contract {
 	c, err := Find(name)
 	require.NoError(t, err)
 	c, err = c.Weaken(allow)
 	require.NoError(t, err)
-	c.needs, c.LastReadCommits, c.unboundedDelay = nil, true, true
+	c.needs, c.LastReadCommits, c.delay, c.Uncompacted = nil, true, anyDelay, true
 	return c
 }
 

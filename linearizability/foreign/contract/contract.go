@@ -27,8 +27,8 @@ type Contract struct {
 	// Uncompacted says that a topic whose records have keys is not compacted.
 	Uncompacted bool
 	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge, or under kafka the deletion of a topic
-	// or the end of a transaction, may apply: a number in the history's time unit, or a duration. Empty: DefaultDeletionDelay under iggy and kafka,
-	// and no bound for the allowance accepted-purges.
+	// or the end of a transaction, may apply: a number in the history's time unit, or a duration. Where none of those may be late, it bounds
+	// how far a read may lag. Empty: DefaultDeletionDelay.
 	MaxPurgeDelay string
 	// MaxMarkerDelay, if not empty, replaces MaxPurgeDelay for the end of a transaction.
 	MaxMarkerDelay string
@@ -48,15 +48,16 @@ type Contract struct {
 	strict   bool            // it is the contract of docs/contract.md
 	needs    []Option        // the allowances that its broker always needs
 	allowed  map[string]bool // the other allowances in force, by name
-	// unboundedDelay lifts DefaultDeletionDelay from a purge.
-	unboundedDelay bool
+	delay    assumedDelay
+	// keepsSegments says that a limit removes only whole segments, whose bounds a history does not show.
+	keepsSegments bool
 }
 
 // DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it
 // may drop the message.
 const DefaultDeliveryLimit = 20
 
-// DefaultDeletionDelay is the longest delay that a pass assumes, of the deletion of a Kafka topic or of an Iggy purge. It is
+// DefaultDeletionDelay is the longest delay that a pass assumes, of a purge, of the deletion of a Kafka topic or of a read that lags. It is
 // the default of request.timeout.ms, after which Kafka's clients give up on a broker. No broker promises it, so a longer
 // delay leaves the history undecided.
 const DefaultDeletionDelay = history.DefaultDeletionDelay
@@ -116,6 +117,8 @@ var Contracts = named([]Contract{
 		Says:    "each cursor moves to the end, and closed ledgers may be removed",
 		Options: []Option{shortPolls, redelivery, retention},
 		base:    broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true, LateLimits: true},
+
+		keepsSegments: true,
 	},
 	{
 		id:      operation.RabbitMQ,
@@ -134,6 +137,8 @@ var Contracts = named([]Contract{
 			WholeBatches: true, OrderedAppends: true,
 		},
 		deletion: lifecycle.Behaviour{Lags: true, AutoCreates: true},
+
+		keepsSegments: true,
 	},
 	{
 		id:      operation.Iggy,
@@ -141,6 +146,8 @@ var Contracts = named([]Contract{
 		Says:    "messages and bookmarks go together, some time after the acknowledgement",
 		Options: []Option{shortPolls, staleReads, retention},
 		base:    broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, UnboundedPolls: true, SplitAutoCommit: true},
+
+		keepsSegments: true,
 	},
 	{
 		id:       operation.Redis,
@@ -149,6 +156,8 @@ var Contracts = named([]Contract{
 		Options:  []Option{shortPolls, staleReads, redelivery, retention},
 		base:     broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true, LateLimits: true},
 		deletion: lifecycle.Behaviour{AutoCreates: true},
+
+		keepsSegments: true,
 	},
 })
 

@@ -22,6 +22,7 @@
 //   - A fetch between the high watermark and the leader's log end is empty (LocalLog.read).
 //   - A fetch returns whole batches, also their deleted records (LogSegment.read). The checker ignores
 //     the records before the offset if they can be in the batch that holds it.
+//   - A fetch may end with its segment, or at a byte limit (LocalLog.read). A later one must get the rest.
 //   - A fetch reads the high watermark and the start before the records (Partition.readRecords).
 //   - The controller answers DeleteTopics and CreateTopics. Each broker applies them later, and deletes
 //     the committed offsets after the log (BrokerMetadataPublisher.onMetadataUpdate). A Produce or a
@@ -165,6 +166,9 @@
 //     Closed ledgers may then disappear. A ledger counts as closed unless a later message is in it.
 //   - A reader that is open during a truncation may skip messages that stay readable
 //     (newNonDurableCursor).
+//   - Compaction drops a message with an empty payload together with the older ones of its key
+//     (TwoPhaseCompactor.phaseOneLoop). It also does so for a reader that has got one of them
+//     (CompactedTopicImpl.asyncReadEntriesOrWait). No allowance covers that, because the reader keeps a deleted value.
 //
 // Its allowances come from BatchReceivePolicy (short-polls), ManagedCursorImpl.asyncMarkDelete
 // (redelivery, because an ack may succeed before it is stored) and internalTrimLedgers (retention).

@@ -124,7 +124,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	if err != nil {
 		return nil, err
 	}
-	rep, recorded := &Report{History: h}, surveyOf(ops)
+	rep, recorded := &Report{History: h}, surveyOf(h.Foreign)
 	topology := newTopology(h, ops)
 	var unserved []NotJudged
 	if h.Availability.Recorded {
@@ -134,6 +134,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	for _, part := range parts {
 		p := topology.prepare(rules, part)
 		recorded.unchecked += p.Unchecked
+		recorded.unenforced += p.Unenforced
 		r, order := check.Partition(ctx, p, c.allowancesFor(part), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
 		h.citeForeignAppends(&r, part, ops)
 		h.addLifecycle(&r)

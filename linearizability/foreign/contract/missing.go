@@ -34,7 +34,7 @@ func (c *Contract) given() []NotJudged {
 type survey struct {
 	positions, generations, timestamps, sequences, purges, records bool
 	pollsWithoutMax, purgesWithoutCount, lookUps, pollBounds       bool
-	unchecked, noReply                                             int
+	unchecked, unenforced, noReply                                 int
 	// initialEnd is the end of the log when the recording began, if the log was not empty.
 	initialEnd *operation.Position
 }
@@ -87,6 +87,7 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
 	add(s.unchecked > 0, "some replies",
 		fmt.Sprintf("%d would pass in any state of the broker; record their results, or remove an allowance, to check them", s.unchecked))
+	add(s.unenforced > 0, "removal by the limits", fmt.Sprintf("it may be late, and messages beyond them are still stored (%d of the replies)", s.unenforced))
 	add(s.noReply > 0, "loss of writes that expect no reply", fmt.Sprintf("nothing promises that they took effect (%d in this history)", s.noReply))
 	add(excerpt != broker.Whole, "omitted operations", "the file declares itself an excerpt of a longer history")
 	add(s.initialEnd != nil, "earlier messages", fmt.Sprintf("the recording begins on a log that ends at %s", s.initialEnd))
@@ -96,10 +97,11 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 // disproofs lists the violations that show a guarantee to have been checked after all, by replies other
 // than those that missing looks for.
 var disproofs = map[string][]broker.Class{
-	"positions":      {broker.Gap, broker.PositionReused},
-	"timestamps":     {broker.WrongTimestamp, broker.WrongLookup},
-	"purge":          {broker.PurgedReturned, broker.NotPurged, broker.IgnoredDeletion, broker.OldBookmark, broker.WrongCount},
-	"order and loss": {broker.LostAppend, broker.LostWrite, broker.FreshSkipped, broker.ConsumerStuck, broker.WrongOrder},
+	"removal by the limits": {broker.LimitExceeded},
+	"positions":             {broker.Gap, broker.PositionReused},
+	"timestamps":            {broker.WrongTimestamp, broker.WrongLookup},
+	"purge":                 {broker.PurgedReturned, broker.NotPurged, broker.IgnoredDeletion, broker.OldBookmark, broker.WrongCount},
+	"order and loss":        {broker.LostAppend, broker.LostWrite, broker.FreshSkipped, broker.ConsumerStuck, broker.WrongOrder},
 }
 
 // withoutViolated removes the guarantees that a result reports as violated from a list of unchecked ones.

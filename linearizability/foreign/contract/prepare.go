@@ -85,13 +85,8 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 		err = fmt.Errorf("--commits: %s has no committed offsets", c.Name)
 	case c.DeliveryLimit != nil && !r.LimitsDelivery:
 		err = errors.New("--delivery-limit needs --semantics rabbitmq --allow delivery-limit")
-	case c.MaxPurgeDelay == "":
-	case c.deletion.Lags:
-		r.MarkerDeadline, err = c.deletionDeadline(h)
-	case !r.AcceptedPurges:
-		err = errors.New("--max-purge-delay needs --semantics iggy or kafka, or --allow accepted-purges")
 	default:
-		r.PurgeDeadline, err = c.after(h, "--max-purge-delay", c.MaxPurgeDelay)
+		err = c.boundDelays(&r, h)
 	}
 	if err == nil && c.MaxMarkerDelay != "" {
 		r.MarkerDeadline, err = c.after(h, "max_marker_delay", c.MaxMarkerDelay)
@@ -148,11 +143,17 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	case c.Limits.Age != "":
 		l.Aged, err = c.after(h, "age", c.Limits.Age)
 	}
+	if !c.keepsSegments && (l.BySize() || l.Aged != nil) && c.knowsTimeUnit(h) {
+		l.Enforced = c.defaultDelay(h).afterFaults
+	}
 	if err == nil && c.Limits.TombstoneAge != "" {
 		l.TombstonesAged, err = c.after(h, "tombstone_age", c.Limits.TombstoneAge)
 	}
 	if err == nil && c.Limits.AckWait != "" {
 		l.AckDeadline, err = c.after(h, "ack_wait", c.Limits.AckWait)
+	}
+	if err == nil && c.Limits.AckWait != "" {
+		l.AckWaitPassed, err = h.source.Reaches(c.Limits.AckWait, cmp.Or(c.TimeUnit, h.TimeUnit()))
 	}
 	return l, err
 }
@@ -179,6 +180,9 @@ func (c *Contract) prepare(h *History) (broker.Rules, []operation.Op, error) {
 			file, line := h.Locate(ops[i].Line)
 			err = &foreign.Error{File: file, Line: line, Column: ops[i].Column, Err: cause}
 		}
+	}
+	if c.id == operation.Kafka && !rules.ShortPolls {
+		ops = withSegmentEnds(ops)
 	}
 	return c.withProtocol(rules, h, ops), ops, err
 }

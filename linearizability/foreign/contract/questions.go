@@ -28,7 +28,7 @@ type reading struct {
 
 // openQuestion returns the first question that the contract and h leave open, or nil.
 func (c *Contract) openQuestion(h *History) *question {
-	for _, ask := range []func(*History) *question{c.askText, c.askContract, c.askCommits, c.askPurgeDelay, c.askCompaction} {
+	for _, ask := range []func(*History) *question{c.askText, c.askContract, c.askCommits, c.askDelay, c.askCompaction} {
 		if q := ask(h); q != nil {
 			return q
 		}
@@ -106,29 +106,6 @@ func (c *Contract) askCommits(h *History) *question {
 	}
 }
 
-// askPurgeDelay asks how late Iggy may apply a purge. A purge that is late enough explains the loss of any log.
-func (c *Contract) askPurgeDelay(h *History) *question {
-	if !c.base.AcceptedPurges || c.MaxPurgeDelay != "" || c.unboundedDelay || !h.has((*operation.Op).Removes) {
-		return nil
-	}
-	unbounded, bounded := *c, *c
-	unbounded.unboundedDelay = true
-	bounded.MaxPurgeDelay, bounded.TimeUnit = DefaultDeletionDelay, c.unitOfDefaultDelay(h)
-	if bounded.Validate(h) != nil { // the history has no times
-		return nil
-	}
-	q := &question{
-		readings: []reading{{unbounded, h, "if a purge may take any time"}, {bounded, h, "if a purge takes at most " + DefaultDeletionDelay}},
-		spares:   verdict.Fail,
-		remedy:   "record a settled event after each purge, or set --max-purge-delay",
-	}
-	if !c.knowsTimeUnit(h) {
-		q.readings[1].when += " and the unit of the times is " + bounded.TimeUnit
-		q.remedy = "name the unit with --time-unit, " + q.remedy
-	}
-	return q
-}
-
 // unitOfDefaultDelay returns the unit of the times of h. If that is unknown, it returns the possible one under which
 // DefaultDeletionDelay excuses least, so that a pass holds under each of them.
 func (c *Contract) unitOfDefaultDelay(h *History) string {
@@ -151,7 +128,12 @@ func (c *Contract) askCompaction(h *History) *question {
 		keys[o.Ask.Subject] += len(o.Ask.Payloads)
 		return o.Ask.Subject != "" && (keys[o.Ask.Subject] > 1 || o.Ask.Tombstone || o.Ask.Transaction != "")
 	}
-	if c.id != operation.Kafka || !h.recordKeys || c.Uncompacted || c.Limits.PerSubject > 0 || c.allows(retention) || !h.has(repeatsKey) {
+	if c.Uncompacted || c.Limits.PerSubject > 0 || c.allows(retention) || h.Availability.Recorded && !h.recordKeys {
+		return nil
+	}
+	// A history that declares its contract has stated its limits, unless a key or a tombstone suggests otherwise.
+	keyed := c.id == operation.Kafka && (h.recordKeys || h.Declared == nil) && h.has(repeatsKey)
+	if !keyed && !h.has(func(o *operation.Op) bool { return o.Ask.Tombstone }) {
 		return nil
 	}
 	plain, compacted := *c, *c

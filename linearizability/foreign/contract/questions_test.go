@@ -2,6 +2,7 @@ package contract
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -139,5 +140,75 @@ func TestFailureHoldsUnderEveryReadingOfATable(t *testing.T) {
 		commas + "3\n":           "^fail",
 	} {
 		assert.Regexp(t, want, summary(t, reportOf(t, declared(t, history.Declaration{Semantics: "continue"}), loadText(t, text))), text)
+	}
+}
+
+func TestCompactionIsAskedWithoutKafkasNames(t *testing.T) {
+	const values = "append subject=k payloads=a position=1\nappend subject=k payloads=b position=2"
+	const read = "\npoll strategy=offset at=1 records=2=b"
+	for _, name := range []string{"kafka", "continue", "pulsar"} {
+		c := declared(t, history.Declaration{Semantics: name})
+		assert.Regexp(t, "^undecided: .*passes if it is compacted", summary(t, reportOf(t, c, loadScript(t, values+" tombstone=true"+read))), name)
+	}
+	assert.Regexp(t, "^undecided", summary(t, reportOf(t, declared(t, history.Declaration{Semantics: "kafka"}), loadScript(t, values+read))))
+}
+
+func TestFetchStopsAtTheEndOfASegment(t *testing.T) {
+	const short = "Produce payloads=a position=0\nProduce payloads=b position=1\nProduce payloads=c position=2\nFetch at=0 max=9 records=0=a\n"
+	for rest, want := range map[string]string{
+		"Fetch at=1 max=9 records=1=b;2=c":                           "^pass",
+		"Fetch at=1 max=9 records=1=b\nFetch at=2 max=9 records=2=c": "^pass",
+		"Fetch at=0 max=9 records=0=a;1=b;2=c":                       "^pass",
+		"Fetch at=1 max=9 records=2=c":                               "^fail",
+		"Fetch at=2 max=9 records=2=c":                               "^fail",
+		"Fetch at=1 max=9 records=1=b":                               "^fail",
+		"Fetch at=1 max=9\nFetch at=1 max=9 records=1=b;2=c":         "^fail",
+	} {
+		assert.Regexp(t, want, summary(t, reportOf(t, declared(t, history.Declaration{Semantics: "kafka"}), loadScript(t, short+rest))), rest)
+	}
+}
+
+func TestPulsarsTombstones(t *testing.T) {
+	const value, tombstone = "append subject=k payloads=a position=1:0\n", "append subject=k payloads=x position=1:1 tombstone=true\nappend subject=j payloads=b position=1:2\n"
+	const got = "poll key=c max=9 records=1:0=a\n"
+	c := declared(t, history.Declaration{Semantics: "pulsar", Limits: history.Limits{PerSubject: 1}})
+	for script, want := range map[string]string{
+		value + got + tombstone + "poll key=c max=9 records=1:1=x;1:2=b":    "^pass",
+		value + got + tombstone + "poll key=d max=9 records=1:2=b":          "^pass",
+		value + tombstone + "poll strategy=first max=9 records=1:2=b":       "^pass",
+		value + got + tombstone + "poll key=c max=9 records=1:2=b":          "^fail: .*deleted key",
+		value + tombstone + "poll strategy=first max=9 records=1:0=a;1:2=b": "^fail: .*deleted key",
+		value + tombstone + "poll key=d max=9 records=1:2=b\n" + got:        "^fail",
+	} {
+		assert.Regexp(t, want, summary(t, reportOf(t, c, loadScript(t, script))), script)
+	}
+}
+
+// A field that changes what a read may return is read or refused under any name that suggests it.
+func TestNoVerdictRestsOnAnIgnoredField(t *testing.T) {
+	const aborted = "Produce payloads=a position=0 transactional_id=t\nEndTxn transactional_id=t committed=false\nProduce payloads=b position=2\n"
+	const dirty = aborted + "Fetch at=0 records=0=a;2=b isolation_level=read_committed"
+	const deleted = "Produce key=k payloads=x position=0 tombstone=true\nProduce key=j payloads=b position=1\nFetch at=0 records=1=b"
+	const retried = "append payloads=a position=0 dedup_id=d\nappend payloads=b position=1 dedup_id=d"
+	c := declared(t, history.Declaration{Semantics: "kafka", Limits: history.Limits{PerSubject: 1}})
+	for _, test := range []struct{ script, field, read, refused, want string }{
+		{dirty, "isolation_level", "isolation Isolation", "isolation.level fetch_isolation read_committed mode", "^fail"},
+		{dirty, "transactional_id", "txn txn_id tx_id", "tx transaction", "^fail"},
+		{deleted, "tombstone", "is_tombstone", "null_value tombstone_flag", "^pass"},
+		{retried, "dedup_id", "idempotency_key Nats-Msg-Id", "", "^fail"},
+	} {
+		for name := range strings.FieldsSeq(test.read) {
+			assert.Regexp(t, test.want, summary(t, reportOf(t, c, loadScript(t, strings.ReplaceAll(test.script, test.field, name)))), name)
+		}
+		for name := range strings.FieldsSeq(test.refused) {
+			_, err := LoadStream("h", strings.NewReader(sequentialTable(strings.ReplaceAll(test.script, test.field, name))))
+			assert.ErrorContains(t, err, test.field, name)
+		}
+	}
+	const poll = `{"process":0,"type":"invoke","f":"poll","value":{"strategy":"first"%s}%s,"time":1}`
+	assert.True(t, loadText(t, fmt.Sprintf(poll, `,"isolation":"read_committed"`, "")).Foreign[0].Ask.ReadCommitted)
+	for _, line := range []string{fmt.Sprintf(poll, `,"mode":"READ_COMMITTED"`, ""), fmt.Sprintf(poll, "", `,"isolation":"read_committed"`)} {
+		_, err := LoadStream("h", strings.NewReader(line))
+		assert.ErrorContains(t, err, "isolation_level", line)
 	}
 }

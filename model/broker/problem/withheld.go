@@ -32,7 +32,7 @@ func (p *Partition) retained() []*machine.Message {
 		if m.AppendedBy == machine.NoOp || !request.Granted(&p.Ops[m.AppendedBy]) || m.Shared || m.Recurs || p.RollsBack || m.Stored < p.RemovedBefore || delivered[m] {
 			continue
 		}
-		removed := m.MayBeAborted() || p.Kind == broker.Log && p.mayBeCompacted(m)
+		removed := m.MayBeAborted() || (p.Kind == broker.Log || p.LateLimits && p.Compacts()) && p.mayBeCompacted(m)
 		for n := len(removals) - 1; n >= 0 && !removed; n-- {
 			removed = removals[n] != m.AppendedBy && p.mayRemove(&p.Ops[removals[n]], m)
 		}

@@ -13,7 +13,9 @@ import (
 func (x *logStep) rejectIfRemoved(m *machine.Message) bool {
 	var offset int64
 	readable := func(s *logState) bool {
-		i := slices.IndexFunc(s.entries, func(e machine.Entry) bool { return e.Message == m && e.Offset >= s.start.Lo })
+		i := slices.IndexFunc(s.entries, func(e machine.Entry) bool {
+			return e.Message == m && e.Offset >= s.start.Lo && !s.compacted.Has(e.Offset)
+		})
 		if i >= 0 {
 			offset = s.entries[i].Offset
 		}
@@ -57,7 +59,7 @@ func (x *logStep) restartThatErased(holds func(*logState) bool) (purge int32, ge
 // purgeOf returns the purge that erased message m, and the generation that it began.
 func (x *logStep) purgeOf(m *machine.Message) (purge int32, generation int64) {
 	return x.restartThatErased(func(s *logState) bool {
-		return slices.ContainsFunc(s.entries, func(e machine.Entry) bool { return e.Message == m })
+		return slices.ContainsFunc(s.entries, func(e machine.Entry) bool { return e.Message == m && !s.compacted.Has(e.Offset) })
 	})
 }
 

@@ -70,15 +70,16 @@ func (x *logStep) readVisible(read func() bool) bool {
 	visible, compacted := x.visible()
 	x.entries = visible
 	ok := read()
-	x.entries = withoutEntries(all, compacted)
-	for _, e := range compacted {
-		x.content -= e.Hash()
+	removed := make([]int64, len(compacted))
+	for n, e := range compacted {
+		removed[n], x.content = e.Offset, x.content-e.Hash()
 	}
+	x.entries, x.compacted = all, x.compacted.With(removed)
 	return ok
 }
 
 // visible returns the entries that a read returns or must not lack, and those that it shows to be compacted for good.
-// For a poll by offset it ends with the first such entry after the reply, so that a poll costs no more than its range.
+// It omits the entries on which the reply cannot depend, so that a poll costs no more than its range.
 func (x *logStep) visible() (visible, compacted []machine.Entry) {
 	shown, reach, from := map[int64]bool{}, x.reach(), x.start.Lo
 	if x.F == operation.ListOffsets {
@@ -99,9 +100,19 @@ func (x *logStep) visible() (visible, compacted []machine.Entry) {
 	if byOffset && x.Violation == nil {
 		from = max(from, x.Ask.At.Offset)
 	}
+	resumes := x.F == operation.Poll && x.Ask.Strategy == op.Next && x.mark.Lo >= 0 && x.mark.Hi < x.end
+	if resumes && x.Violation == nil {
+		from = max(from, x.mark.Lo+1)
+	}
 	open, final := x.model.OpenFrom(x.Op), x.final()
+	if len(x.Answer.Records) > 0 && x.Ask.Strategy != op.Last && !x.model.Exhausts(x.Op) && x.Violation == nil {
+		open = 0 // the reply says nothing about later entries
+	}
 	for i := machine.Seek(x.entries, from); i < len(x.entries); i++ {
 		e := x.entries[i]
+		if x.compacted.Has(e.Offset) {
+			continue
+		}
 		if n := slices.Index(unplaced, e.Message); n >= 0 && n == len(unplaced)-1 {
 			reach = max(x.reach(), e.Offset+1)
 		}
@@ -145,22 +156,6 @@ func (x *logStep) final() offsets.Span {
 		s.Lo = x.Ask.At.Offset
 	}
 	return s
-}
-
-// withoutEntries removes some entries, which are in order, from an immutable list.
-func withoutEntries(entries, removed []machine.Entry) []machine.Entry {
-	if len(removed) == 0 {
-		return entries
-	}
-	out := make([]machine.Entry, 0, len(entries)-len(removed))
-	for _, e := range entries {
-		if len(removed) > 0 && removed[0] == e {
-			removed = removed[1:]
-		} else {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 // compactedBy returns the index of an earlier poll that skipped message m, or NoOp if there is none.

@@ -1,6 +1,8 @@
 package log
 
 import (
+	"slices"
+
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
@@ -12,7 +14,8 @@ import (
 // Contents implements machine.Model.
 func (m *Model) Contents(from search.State) (stored []machine.Entry, end int64) {
 	s := from.(*logState)
-	return s.entries[machine.Seek(s.entries, s.start.Lo):], s.end
+	stored = slices.Clone(s.entries[machine.Seek(s.entries, s.start.Lo):])
+	return slices.DeleteFunc(stored, func(e machine.Entry) bool { return s.compacted.Has(e.Offset) }), s.end
 }
 
 // InitialEnd implements machine.Model.
@@ -25,7 +28,7 @@ func (m *Model) InitialEnd(s search.State) (operation.Position, bool) {
 func (m *Model) Expired(before, after search.State) bool {
 	s, next := before.(*logState), after.(*logState)
 	if !m.monotone {
-		return next.start.Lo > s.start.Hi || len(next.entries) < len(s.entries)
+		return next.start.Lo > s.start.Hi || len(next.entries) < len(s.entries) || next.compacted != s.compacted
 	}
 	return next.start.Lo > s.start.Lo && next.start.Lo <= s.expirable // History.Cleanings counts compaction
 }

@@ -34,6 +34,9 @@ func (x *logStep) beyondLimits() int64 {
 	var newer machine.Volume
 	limits := &x.model.Limits
 	for _, e := range slices.Backward(x.entries) {
+		if x.compacted.Has(e.Offset) {
+			continue
+		}
 		if e.AppendedBy == machine.NoOp || newer.Reaches(limits) {
 			return e.Offset + 1
 		}

@@ -241,7 +241,7 @@ func (x *logStep) restart() bool {
 		x.time = max(x.time, e.Needed)
 	}
 	x.start, x.end, x.unsure, x.content, x.entries = x.model.empty.start, 0, 0, 0, nil
-	x.bookmarks, x.changed = x.model.empty.bookmarks, true
+	x.bookmarks, x.compacted, x.changed = x.model.empty.bookmarks, nil, true
 	x.mark = x.bookmarks[x.Key]
 	x.startBy, x.endBy, x.purgeBy = x.Index, x.Index, x.Index
 	return true

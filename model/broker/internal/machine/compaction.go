@@ -25,7 +25,7 @@ type subjectIndex struct {
 
 // indexSubjects prepares the rules on compaction. They use positions, and so need a log whose offsets never fall.
 func (p *History) indexSubjects() {
-	if !p.Compacts() || p.Kind != broker.Log || p.ReusesOffsets() {
+	if !p.Compacts() || p.ReusesOffsets() {
 		return
 	}
 	p.subjects = map[string]subjectIndex{}
@@ -44,6 +44,17 @@ func (p *History) indexSubjects() {
 func (p *History) Successors(subject string, offset int64) (placed []*Message, incomplete bool) {
 	s := p.subjects[subject]
 	return s.placed[sort.Search(len(s.placed), func(n int) bool { return s.placed[n].At > offset }):], p.subjects == nil || s.unplaced != nil
+}
+
+// OfSubject returns the messages of a subject by position, and whether it has no others.
+func (p *History) OfSubject(subject string) (placed []*Message, all bool) {
+	return p.subjects[subject].placed, p.subjects[subject].unplaced == nil
+}
+
+// Predecessors returns the messages of the subject of m that have a lower position.
+func (p *History) Predecessors(m *Message) []*Message {
+	placed := p.subjects[m.Subject].placed
+	return placed[:sort.Search(len(placed), func(n int) bool { return placed[n].At >= m.At })]
 }
 
 // MayBeCleaned reports whether the topic's cleaner may have reached m by the given time.
@@ -149,7 +160,7 @@ func (p *History) skipped(poll int32, yield func(*Message)) {
 // checkCompaction reports a deleted key that returns. It also finds the transactions that must have aborted, and counts
 // the polls that show the cleaner's work.
 func (p *History) checkCompaction() {
-	if p.subjects == nil {
+	if p.subjects == nil || p.Kind != broker.Log {
 		return
 	}
 	polls := p.EffectiveByCall(func(o *operation.Op) bool { return o.F == operation.Poll && request.Granted(o) && !o.Unread() })

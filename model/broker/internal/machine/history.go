@@ -41,9 +41,11 @@ type History struct {
 	Expiry offsets.HighWater // see expiries
 	// Transactions are sorted by their first offset if the history has a read_committed read.
 	Transactions []*Transaction
-	subjects     map[string]subjectIndex // nil unless a log is compacted, and its offsets never fall
+	subjects     map[string]subjectIndex // nil unless the topic is compacted, and its offsets never fall
 	// Cleanings counts the polls of such a log that are the first to lack some message.
 	Cleanings int
+	// Unenforced counts the replies that show a message beyond the limits, and that may be right because removal is late.
+	Unenforced int
 	// Creation is the deletion or the re-creation after which the partition begins empty, or NoOp.
 	Creation int32
 
@@ -91,6 +93,7 @@ func NewHistory(rules broker.Rules, ops []operation.Op) *History {
 	p.checkIsolation()
 	p.indexSubjects()
 	p.checkCompaction()
+	p.checkEnforcement()
 	return p
 }
 
@@ -100,7 +103,7 @@ func (p *History) AddSteps(m Model) {
 	for i := range p.Ops {
 		o := &p.Ops[i]
 		// A Pulsar truncation that failed may have moved some of the cursors.
-		failed := o.Outcome == operation.NoEffect && !(p.Cursors && o.F == operation.Purge)
+		failed := o.Outcome == operation.NoEffect && !(p.Cursors && o.F == operation.Purge && o.Ask.Key == "")
 		if failed || p.Repeat[i] || o.F == operation.NewIncarnation || o.F == operation.EndTransaction || o.ManagesTopic() || o.F == operation.Register && !p.Protocol {
 			continue
 		}
@@ -109,6 +112,7 @@ func (p *History) AddSteps(m Model) {
 		if len(p.Steps) == before && request.Answered(o) {
 			p.Unchecked++
 		}
+		p.addHorizon(int32(i))
 	}
 	p.orderConnections()
 	p.addExpiries()

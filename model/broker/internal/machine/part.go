@@ -24,11 +24,13 @@ const (
 	Rewind
 	Fence  // the instant after which some operations of unknown outcome never take effect
 	Expiry // the instant from which a limit lets some messages be removed
+	Recent // see horizon.go
+	Complete
 )
 
-// IsInstant reports whether this step of the linearizability search is a timer event, such as a
+// IsInstant reports whether this step of the linearizability search is a timer event or a bound, such as a
 // retention deadline, rather than part of a client's operation.
-func (x Part) IsInstant() bool { return x.Phase == Fence || x.Phase == Expiry }
+func (x Part) IsInstant() bool { return x.Phase >= Fence }
 
 // role distinguishes the original of a request from its resent copies.
 type role uint8

@@ -15,8 +15,10 @@ import (
 type Volume struct{ messages, bytes int64 }
 
 // Plus returns the sum of v and w.
-func (v Volume) Plus(w Volume) Volume  { return Volume{v.messages + w.messages, v.bytes + w.bytes} }
-func (v Volume) minus(w Volume) Volume { return Volume{v.messages - w.messages, v.bytes - w.bytes} }
+func (v Volume) Plus(w Volume) Volume { return Volume{v.messages + w.messages, v.bytes + w.bytes} }
+
+// Minus returns the difference of v and w.
+func (v Volume) Minus(w Volume) Volume { return Volume{v.messages - w.messages, v.bytes - w.bytes} }
 
 // Reaches reports whether v is at or above a limit on the number or the size of messages.
 func (v Volume) Reaches(l *broker.Limits) bool {
@@ -24,7 +26,7 @@ func (v Volume) Reaches(l *broker.Limits) bool {
 }
 
 // Exceeds reports whether v is above a limit on the number or the size of messages.
-func (v Volume) Exceeds(l *broker.Limits) bool { return v.minus(Volume{1, 1}).Reaches(l) }
+func (v Volume) Exceeds(l *broker.Limits) bool { return v.Minus(Volume{1, 1}).Reaches(l) }
 
 // VolumeOf measures one message.
 func VolumeOf(m *Message) Volume { return Volume{1, m.Size} }
@@ -81,7 +83,7 @@ func (p *History) displacements() []int64 {
 	// filled returns the call time of the append with which the messages after placed[n], plus
 	// others, reach a size limit.
 	filled := func(n int, others Volume) int64 {
-		k := n + sort.Search(len(through)-n, func(k int) bool { return through[n+k].minus(through[n]).Plus(others).Reaches(&p.Limits) })
+		k := n + sort.Search(len(through)-n, func(k int) bool { return through[n+k].Minus(through[n]).Plus(others).Reaches(&p.Limits) })
 		switch {
 		case k == len(through):
 			return search.Forever

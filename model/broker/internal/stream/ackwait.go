@@ -86,7 +86,7 @@ func (m *Model) checkEarlyRedelivery(c *consumerRequests, got *machine.Message, 
 	for n := 1; n < len(polls) && !m.Redelivery; n++ { // with Redelivery, a crash may erase a delivery
 		both := operation.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
 		switch {
-		case both.Return >= m.Limits.AckDeadline(both.Call) || m.repositions[c.key].Overlaps(&both):
+		case both.Return >= m.Limits.AckWaitPassed(both.Call) || m.repositions[c.key].Overlaps(&both):
 		case len(naks) > 0 && naks[0] <= both.Return:
 			naks = naks[1:]
 		default:

@@ -33,7 +33,8 @@ func (x *streamStep) deleteMessage() bool {
 		return x.noneIn(at, at+1, "")
 	case len(stored) > 0:
 		i := machine.Seek(x.live, at)
-		x.live, x.content, x.time = slices.Concat(x.live[:i], x.live[i+1:]), x.content-stored[0].Hash(), max(x.time, stored[0].Needed)
+		x.forget(stored[0])
+		x.live = slices.Concat(x.live[:i], x.live[i+1:])
 		x.purges = &removal{op: x.Index, from: at, below: at + 1, end: x.end, earlier: x.purges}
 	case !request.Answered(x.Op) || x.oldStart <= at && at < x.oldEnd:
 	case placed && at < x.end:

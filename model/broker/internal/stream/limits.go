@@ -1,8 +1,11 @@
 package stream
 
 import (
+	"cmp"
 	"slices"
+	"sort"
 
+	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
@@ -29,43 +32,115 @@ func (m *Model) addAppend(s search.Step) {
 }
 
 // excess returns the position below which messages must be removed to satisfy the stream's retention
-// limits, or 0 if they are satisfied. The argument lists the messages that the per-subject limit
-// already removes; they do not count towards the other limits.
-func (x *streamStep) excess(superseded []machine.Entry) int64 {
-	var newer machine.Volume
-	for _, e := range slices.Backward(x.live) {
-		if len(superseded) > 0 && superseded[0] == e {
-			superseded = superseded[1:]
+// limits, or 0 if they are satisfied, and the volume of the rest. The argument lists, newest first, the messages that
+// the per-subject limit already removes; they do not count towards the other limits.
+func (x *streamStep) excess(superseded []machine.Entry) (below int64, rest machine.Volume) {
+	rest = x.volume
+	for _, e := range superseded {
+		rest = rest.Minus(machine.VolumeOf(e.Message))
+	}
+	for _, e := range x.live[machine.Seek(x.live, x.measured):] {
+		if n := len(superseded) - 1; n >= 0 && superseded[n] == e {
+			superseded = superseded[:n]
 			continue
 		}
-		with := newer.Plus(machine.VolumeOf(e.Message))
-		if x.model.LateLimits && newer.Reaches(&x.model.Limits) || !x.model.LateLimits && with.Exceeds(&x.model.Limits) {
-			return e.Offset + 1
+		newer := rest.Minus(machine.VolumeOf(e.Message))
+		if x.model.LateLimits && !newer.Reaches(&x.model.Limits) || !x.model.LateLimits && !rest.Exceeds(&x.model.Limits) {
+			break
 		}
-		newer = with
+		below, rest = e.Offset+1, newer
 	}
-	return 0
+	return below, rest
 }
 
 // exceedLimits applies the stream's retention limits after an append is stored.
 func (x *streamStep) exceedLimits() {
-	if !x.model.Limits.BySize() {
-		return
-	}
-	if x.model.Deadline(x.Index) == search.Forever && !x.model.LateLimits {
+	switch l := &x.model.Limits; {
+	case !l.BySize():
+	case x.model.Deadline(x.Index) == search.Forever && !x.model.LateLimits:
 		x.enforceLimits()
-	} else {
-		x.expirable = max(x.expirable, x.excess(x.model.Superseded(x.live)))
+	case l.Messages > 0 || l.Bytes > 0:
+		below, rest := x.excess(x.superseded())
+		x.expirable = max(x.expirable, below)
+		if below > 0 && x.model.LateLimits && !x.model.Compacts() { // these messages may stay for long
+			x.measured, x.volume = below, rest
+		}
 	}
 }
 
 func (x *streamStep) enforceLimits() {
-	for _, e := range x.model.Superseded(x.live) {
+	for _, e := range x.superseded() {
 		x.remove(e.Offset+1, e.Subject)
 	}
-	if below := x.excess(nil); below > 0 {
+	x.compacted = x.end
+	if below, _ := x.excess(nil); below > 0 {
 		x.remove(below, "")
 	}
+}
+
+// tracksSubjects reports whether each append enforces a limit per subject, and each subject loses its oldest messages first.
+func (m *Model) tracksSubjects() bool { return m.Compacts() && m.onlyPurges && !m.LateLimits }
+
+// superseded lists, newest first, the entries that exceed the limit on messages per subject. With tracksSubjects, it
+// visits only the stored messages of the subjects with a new one.
+func (x *streamStep) superseded() (out []machine.Entry) {
+	if !x.model.tracksSubjects() {
+		return x.model.Superseded(x.live)
+	}
+	visited := map[string]bool{"": true}
+	for _, fresh := range x.live[machine.Seek(x.live, x.compacted):] {
+		if visited[fresh.Subject] {
+			continue
+		}
+		visited[fresh.Subject] = true
+		placed, all := x.model.OfSubject(fresh.Subject)
+		if !all {
+			return x.model.Superseded(x.live)
+		}
+		appended := sort.Search(len(placed), func(n int) bool { return placed[n].At >= x.end })
+		for n := appended - x.model.Limits.PerSubject - 1; n >= 0; n-- {
+			if _, live := x.find(placed[n]); !live {
+				break
+			}
+			out = append(out, machine.Entry{Offset: placed[n].At, Message: placed[n]})
+		}
+	}
+	slices.SortFunc(out, func(a, b machine.Entry) int { return cmp.Compare(b.Offset, a.Offset) })
+	return out
+}
+
+// isSuperseded reports whether enough newer messages of its subject are stored for compaction to remove e.
+func (x *streamStep) isSuperseded(e machine.Entry) bool {
+	needed := x.model.Limits.PerSubject
+	if needed == 0 || e.Subject == "" {
+		return false
+	}
+	placed, incomplete := x.model.Successors(e.Subject, e.Offset)
+	if incomplete {
+		return slices.Contains(x.model.Superseded(x.live), e)
+	}
+	for n := 0; n < len(placed) && placed[n].At < x.end && needed > 0; n++ {
+		if _, live := x.find(placed[n]); live {
+			needed--
+		}
+	}
+	return needed == 0
+}
+
+// mayLackTombstone checks a read that lacks a tombstone. Compaction drops one together with the values of its key, which
+// is right unless the reader has got such a value, and so keeps it.
+func (x *streamStep) mayLackTombstone(tombstone *machine.Message) bool {
+	for _, older := range slices.Backward(x.model.Predecessors(tombstone)) {
+		n := slices.IndexFunc(older.Readers, func(i int32) bool {
+			poll := &x.model.Ops[i]
+			return i == x.Index || request.Consumes(x.Op) && poll.Ask.Key == x.Ask.Key && poll.Return < x.Call
+		})
+		if n >= 0 {
+			return older.Tombstone || x.Reject(broker.DeletedKey, machine.By(older.AppendedBy, tombstone.AppendedBy, older.Readers[n]),
+				"the reader got %s, and not the tombstone %s, which deleted its key", older, tombstone)
+		}
+	}
+	return true
 }
 
 // mayExpire reports whether a message may be removed without a request.

@@ -56,6 +56,10 @@ func (x *streamStep) run() bool {
 	switch {
 	case x.Phase == machine.Expiry:
 		x.aged = max(x.aged, x.model.Expiry[x.Nth].End)
+	case x.Phase == machine.Recent:
+		return x.recent()
+	case x.Phase == machine.Complete:
+		return x.complete()
 	case x.F == operation.Append && x.Phase == machine.Secondary:
 		x.enforceLimits()
 	case x.Phase == machine.Rollup:
@@ -88,6 +92,8 @@ func (x *streamStep) run() bool {
 		x.blindPoll()
 	case x.Ask.Strategy != op.Next:
 		return x.get()
+	case x.Phase == machine.Secondary && x.model.Lagging(x.Op):
+		return x.windowMayBeFull() || x.noneOverdue(x.cursor.next, offsets.Infinite)
 	case x.Phase == machine.Secondary:
 		return x.nothingDue(offsets.Infinite)
 	default:
@@ -119,6 +125,9 @@ func (x *streamStep) endIs(at int64) bool {
 }
 
 func (x *streamStep) append() bool {
+	if x.model.tracksSubjects() && len(x.superseded()) == 0 {
+		x.compacted = x.end // a step that removes nothing keeps no state, so it cannot note that
+	}
 	for _, m := range x.model.MessagesOf[x.Index] {
 		if m.At != offsets.Unknown && !x.endIs(m.At) {
 			return false
@@ -128,6 +137,7 @@ func (x *streamStep) append() bool {
 			e.Offset = x.unrecordedOffset()
 		}
 		x.live, x.content, x.end = machine.Extend(x.live, e), x.content+e.Hash(), e.Offset+1
+		x.volume = x.volume.Plus(machine.VolumeOf(m))
 	}
 	x.endBy = x.Index
 	x.exceedLimits()
@@ -215,7 +225,14 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 			from = e.Offset + 1
 			continue
 		}
-		if x.model.LateLimits && slices.Contains(x.model.Superseded(x.live), e) {
+		if x.model.LateLimits && x.isSuperseded(e) {
+			x.remove(e.Offset+1, e.Subject)
+			continue
+		}
+		if e.Tombstone && x.model.Compacts() {
+			if !x.mayLackTombstone(e.Message) {
+				return false
+			}
 			x.remove(e.Offset+1, e.Subject)
 			continue
 		}
@@ -264,7 +281,8 @@ func (x *streamStep) remove(below int64, filter string) {
 	n, removed, selects := machine.Seek(x.live, below), 0, broker.Matcher(filter)
 	for _, e := range x.live[:n] {
 		if selects(e.Subject) {
-			x.content, x.time, removed = x.content-e.Hash(), max(x.time, e.Needed), removed+1
+			x.forget(e)
+			removed++
 		}
 	}
 	if removed == n {
@@ -276,6 +294,14 @@ func (x *streamStep) remove(below int64, filter string) {
 		x.oldStart = max(x.oldStart, min(below, x.oldEnd))
 	}
 	x.purges = &removal{op: x.Index, below: below, end: x.end, filter: filter, earlier: x.purges}
+}
+
+// forget takes a message that is being removed out of the state's summaries.
+func (x *streamStep) forget(e machine.Entry) {
+	x.content, x.time = x.content-e.Hash(), max(x.time, e.Needed)
+	if e.Offset >= x.measured {
+		x.volume = x.volume.Minus(machine.VolumeOf(e.Message))
+	}
 }
 
 // find returns the position of a message, or unknown, and whether it is stored.
@@ -340,8 +366,8 @@ func (x *streamStep) get() bool {
 	anchored := x.Ask.Strategy == op.First || x.Ask.Strategy == op.Last && exhausts
 	if x.Ask.Strategy == op.AtOffset {
 		anchored = len(x.model.ByPosition) > 0
-		if !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && x.Ask.Key != operation.NewConsumer && (request.Limit(x.Op) == 1 || x.Ask.Max == nil || request.Refused(x.Op)) {
-			to = from + 1 // a get by sequence
+		if x.getsBySequence() {
+			to = from + 1
 		}
 	}
 	if !anchored || x.Ask.Strategy != op.AtOffset {
@@ -353,8 +379,11 @@ func (x *streamStep) get() bool {
 		from, anchored, last = previous+1, previous != offsets.Unknown, first+1
 	}
 	records, exhausts = records[first:last], exhausts && last == len(records)
-	if x.Ask.Strategy == op.First && x.Ask.Subject == "" && first == 0 && len(records) == 0 && exhausts && !skips {
-		x.oldStart = x.oldEnd // no message from before the recording is left
+	if x.Ask.Strategy == op.First && x.Ask.Subject == "" && first == 0 && !skips {
+		beginsWithNew := len(records) > 0 && records[0].AppendedBy != machine.NoOp && !stale && !x.model.Cursors && x.model.Excerpt == broker.Whole
+		if beginsWithNew || len(records) == 0 && exhausts {
+			x.oldStart = x.oldEnd // no message from before the recording is left
+		}
 	}
 	for _, m := range records {
 		at, ok := x.readable(m, stale)
@@ -387,6 +416,12 @@ func (x *streamStep) get() bool {
 		return x.Reject(broker.PurgedReturned, machine.By(records[0].AppendedBy, x.removedBy(records[0], records[0].At)), "%s was read after it had been removed", records[0])
 	}
 	return true
+}
+
+// getsBySequence reports whether a poll by offset may ask for one position, and not for the next stored message.
+func (x *streamStep) getsBySequence() bool {
+	plain := !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && x.Ask.Key != operation.NewConsumer
+	return plain && (request.Limit(x.Op) == 1 || x.Ask.Max == nil || request.Refused(x.Op))
 }
 
 // sampledEnd returns the position up to which a purge removes messages. The broker reads the

@@ -52,6 +52,10 @@ type streamState struct {
 	cursors []cursor // by key
 	endBy   int32
 	purges  *removal
+	// volume measures the stored messages from the position measured on. No subject exceeds its limit, except through a
+	// message from the position compacted on. Both only save work, and so are not hashed.
+	volume              machine.Volume
+	measured, compacted int64
 }
 
 // bounds holds the scalar part of the stream model's state: the end position, the retention
@@ -322,7 +326,7 @@ func (m *Model) addPoll(s search.Step) {
 			s.Lo[machine.EndClock] = max(read.At+1, 0)
 			s.After = m.Push(s, machine.Part{Nth: int32(k)})
 		}
-		if m.Exhausts(o) && !m.Lagging(o) {
+		if m.Exhausts(o) && (!m.Lagging(o) || m.HorizonOf(o) > 0) {
 			s.Flags = search.Observes
 			m.Push(s, machine.Part{Phase: machine.Secondary})
 		}

@@ -1,0 +1,116 @@
+package contract
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"purgelab/linearizability/history"
+)
+
+// withPauses loads a script whose times are milliseconds, and in which each line "pause" lasts the given time.
+func withPauses(t *testing.T, script string, millis int) *History {
+	var rows []string
+	now := 0
+	for line := range strings.SplitSeq(script, "\n") {
+		now += 10
+		if line == "pause" {
+			now += millis
+		} else {
+			rows = append(rows, fmt.Sprintf("%s call=%d return=%d", line, now, now+5))
+		}
+	}
+	return loadScript(t, strings.Join(rows, "\n"))
+}
+
+const second, hour = 1000, 3_600_000
+
+// Each script needs its allowance for as long as its pause. An append directly before the late reply keeps the log busy.
+func TestEveryDelayIsBounded(t *testing.T) {
+	const (
+		stream = "append payloads=a;b position=1\npoll strategy=first max=9 key=d auto_commit=true records=1=a;2=b\n"
+		log    = "append payloads=a;b position=0\npoll strategy=first max=9 records=0=a;1=b\n"
+		cut    = log + "delete-records at=1 position=1\npause\nappend payloads=c position=2\n"
+		trim   = stream + "purge keep=1 count=1\npause\nappend payloads=c position=3\n"
+	)
+	for _, test := range []struct{ contracts, allow, script string }{
+		{"nats", "", trim + "poll key=c max=1 records=1=a"},
+		{"nats", "", trim + "poll key=new strategy=first max=1 records=1=a"},
+		{"nats", "", stream + "pause\npoll key=c max=9 records=1=a\npoll key=c max=9 records=2=b"},
+		{"nats", "", stream + "pause\npoll key=c max=9\npoll key=c max=9 records=1=a;2=b"},
+		{"nats redis", "stale-reads", trim + "poll strategy=first max=1 records=1=a"},
+		{"nats redis", "stale-reads", stream + "pause\npoll strategy=first max=9 records=1=a"},
+		{"nats redis", "stale-reads", stream + "pause\npoll strategy=offset at=2 max=1\npoll strategy=offset at=2 max=1 records=2=b"},
+		{"continue kafka", "stale-reads", cut + "poll strategy=offset at=0 max=1 records=0=a"},
+		{"continue", "stale-reads", cut + "list-offsets which=earliest position=0"},
+		{"restart continue iggy", "stale-reads", log + "pause\nlist-offsets which=latest position=1"},
+		{"restart continue kafka iggy", "stale-reads", log + "pause\npoll strategy=first max=9 records=0=a"},
+		{"restart continue kafka iggy", "stale-reads", log + "pause\npoll strategy=offset at=1 max=9\npoll strategy=offset at=1 max=9 records=1=b"},
+		{"continue kafka", "stale-reads", log + "pause\npoll strategy=offset at=1 code=offset-out-of-range\npoll strategy=offset at=1 records=1=b"},
+		{"restart", "stale-reads", log + "purge\nappend payloads=c position=0\npause\npoll strategy=first max=1 records=0=a"},
+		{"restart", "accepted-purges", log + "purge\npause\npoll strategy=first max=1 records=0=a\nappend payloads=c position=0"},
+		{"continue kafka", "undone-cuts", log + "delete-records at=1 outcome=info\nlist-offsets position=1\npause\nlist-offsets position=1\nlist-offsets position=0"},
+	} {
+		for name := range strings.FieldsSeq(test.contracts) {
+			judge := func(delay, script string, pause int) string {
+				c := declared(t, history.Declaration{Semantics: name, Allow: strings.Fields(test.allow), TimeUnit: "ms", MaxPurgeDelay: delay})
+				return summary(t, reportOf(t, c, withPauses(t, script, pause)))
+			}
+			where := fmt.Sprintf("%s %s\n%s", name, test.allow, test.script)
+			assert.Regexp(t, "^pass", judge("", test.script, 29*second), where)
+			assert.Regexp(t, "^undecided: the history passes if .* any time, and fails if .* at most 30s", judge("", test.script, 2*hour), where)
+			assert.Regexp(t, "^pass", judge("3h", test.script, 2*hour), where)
+			if name != "kafka" && name != "iggy" { // their flag is about removals
+				assert.Regexp(t, "^fail", judge("1h", test.script, 2*hour), where)
+			}
+			during := strings.Replace(test.script, "pause", "kill process=nemesis\npause\nfault-free process=nemesis", 1)
+			assert.Regexp(t, "^pass", judge("", during, 2*hour), where)
+			before := strings.Replace(test.script, "pause", "kill process=nemesis\nfault-free process=nemesis\npause", 1)
+			assert.Regexp(t, "^undecided", judge("", before, 2*hour), where)
+		}
+	}
+}
+
+func TestLimitThatRemovesNothing(t *testing.T) {
+	const appends = "append payloads=a subject=k position=1\nappend payloads=b subject=k position=2\nappend payloads=c subject=k position=3\n"
+	const all, settled = "poll strategy=first max=9 records=1=a;2=b;3=c", "pause\nsettled process=nemesis\n"
+	for _, test := range []struct {
+		limits      history.Limits
+		fail, named string
+	}{
+		{history.Limits{Messages: 2}, "restart continue", "kafka iggy pulsar redis"},
+		{history.Limits{Bytes: 2}, "restart continue", "kafka iggy pulsar redis"},
+		{history.Limits{Age: "5"}, "restart continue nats", "kafka iggy pulsar redis"},
+		{history.Limits{PerSubject: 1}, "", "continue kafka pulsar"},
+	} {
+		for name := range strings.FieldsSeq(test.fail + " " + test.named) {
+			judge := func(script string, pause int) string {
+				r := reportOf(t, declared(t, history.Declaration{Semantics: name, Limits: test.limits, TimeUnit: "ms"}), withPauses(t, script, pause))
+				return fmt.Sprint(r.Total, r.NotJudged)
+			}
+			where, want := name+" "+test.limits.String(), "^pass .*removal by the limits"
+			assert.Regexp(t, want, judge(appends+"pause\n"+all, hour), where)
+			assert.Regexp(t, want, judge(appends+settled+all, second), where)
+			if strings.Contains(test.fail, name) {
+				want = "^fail .*limit not enforced"
+			}
+			assert.Regexp(t, want, judge(appends+settled+all, hour), where)
+			if test.limits.Age == "" {
+				rest := map[bool]string{false: "2=b;3=c", true: "3=c"}[test.limits.PerSubject > 0]
+				got := judge(appends+settled+"poll strategy=first max=9 records="+rest, hour)
+				assert.Regexp(t, "^pass", got, where)
+				assert.NotContains(t, got, "removal by the limits", where)
+			}
+		}
+	}
+}
+
+// The recording has microseconds, and its purge is less than four seconds late.
+func TestGuessAtTheUnitDoesNotBoundAcceptedPurges(t *testing.T) {
+	for unit, want := range map[string]string{"": "^pass", "us": "^pass", "ms": "^undecided"} {
+		c := declared(t, history.Declaration{Semantics: "restart", Allow: []string{"accepted-purges"}, TimeUnit: unit})
+		assert.Regexp(t, want, summary(t, reportOf(t, c, loadCase(t, "iggy/miss-old-purge-excuses-loss.csv"))), unit)
+	}
+}
