@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -497,20 +496,4 @@ func (x *streamStep) wrongCount(selected []machine.Entry, old int64) bool {
 		format += " in one order of the concurrent requests, and no other order fits"
 	}
 	return x.Reject(broker.WrongCount, machine.By(x.latestPurge(), x.endBy), format, count, bound, n)
-}
-
-// closeLedgers applies a Pulsar truncation, which lets the broker delete every closed ledger (storage
-// segment). A ledger closes when it is full or the broker restarts, and the history may show neither. The
-// model therefore assumes that the newest ledger is closed, unless a later message is written to it.
-func (x *streamStep) closeLedgers() {
-	current := x.end - 1
-	if x.model.Ledgers {
-		placed, ledger := x.model.ByPosition, current>>offsets.EntryBits
-		next, _ := slices.BinarySearchFunc(placed, x.end, func(m *machine.Message, at int64) int { return cmp.Compare(m.At, at) })
-		if current = x.end; next < len(placed) && placed[next].At>>offsets.EntryBits == ledger {
-			current = ledger << offsets.EntryBits
-		}
-	}
-	x.expirable = max(x.expirable, current)
-	x.purges = &removal{op: x.Index, earlier: x.purges}
 }

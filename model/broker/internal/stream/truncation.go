@@ -1,9 +1,11 @@
 package stream
 
 import (
+	"cmp"
 	"slices"
 
 	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -60,4 +62,20 @@ func (m *Model) pushPurge(s search.Step, x machine.Part) {
 	}
 	last = slices.DeleteFunc(last, func(n int32) bool { return n == s.After-1 })
 	m.purgeOrder.last[s.Key] = append(last, m.Push(s, x)-1)
+}
+
+// closeLedgers applies a Pulsar truncation, which lets the broker delete every closed ledger (storage
+// segment). A ledger closes when it is full or the broker restarts, and the history may show neither. The
+// model therefore assumes that the newest ledger is closed, unless a later message is written to it.
+func (x *streamStep) closeLedgers() {
+	current := x.end - 1
+	if x.model.Ledgers {
+		placed, ledger := x.model.ByPosition, current>>offsets.EntryBits
+		next, _ := slices.BinarySearchFunc(placed, x.end, func(m *machine.Message, at int64) int { return cmp.Compare(m.At, at) })
+		if current = x.end; next < len(placed) && placed[next].At>>offsets.EntryBits == ledger {
+			current = ledger << offsets.EntryBits
+		}
+	}
+	x.expirable = max(x.expirable, current)
+	x.purges = &removal{op: x.Index, earlier: x.purges}
 }
