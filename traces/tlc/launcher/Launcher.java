@@ -16,6 +16,7 @@ public final class Launcher {
 
     public static void main(String[] args) throws Exception {
         disableNetwork();
+        Repairs.apply();
         String formulas = System.getProperty(EXPLAIN, "");
         if (!formulas.isEmpty()) {
             explainAtExit(formulas);

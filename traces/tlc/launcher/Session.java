@@ -35,6 +35,7 @@ public final class Session {
     /** The only argument is "true" if all runs measure coverage, and "false" if none does. */
     public static void main(String[] args) throws Exception {
         Launcher.disableNetwork();
+        Repairs.apply();
         StaticState initial = new StaticState(Boolean.parseBoolean(args[0]));
         BlockingQueue<String[]> requests = new LinkedBlockingQueue<>();
         new Thread(() -> read(requests)).start();
