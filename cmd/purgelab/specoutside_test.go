@@ -24,7 +24,7 @@ func TestOutsideModelGetsTheVerdictOfTLC(t *testing.T) {
 		"NoCrashes":   `\n  no model takes the step NoCrashes!Crash, at NoCrashes.tla:9\n`,
 		"Two":         `\n  no model checks Two!Drains, at Two.tla:11\n`,
 		"TwoLive":     `checked FairSpec against Drains`,
-		"Counted":     ` 6 .*\n  no violation in \d+ s when it is checked with purges added to its VIEW, because TypeOK reads that variable\n`,
+		"Bounded":     ` 6 .*\n  it also passes when it is checked with purges added to its VIEW, because TypeOK reads that variable\n`,
 		"MCEnds":      ` 126 .*\n  checked Spec against Bounded\n\n`,
 		"Transfer":    ` 3 .*\n  checked Spec against Small\n\n`,
 	} {
@@ -33,7 +33,13 @@ func TestOutsideModelGetsTheVerdictOfTLC(t *testing.T) {
 		assert.Regexp(t, want, out)
 	}
 
-	code, out := check(filepath.Join(dir, "Community.cfg"))
+	// Its invariant reads a counter that the view omits, so no search can finish.
+	code, out := check(filepath.Join(dir, "Counted.cfg"))
+	assert.Equal(t, exitUndecided, code, out)
+	assert.Contains(t, out, "its VIEW or SYMMETRY may hide a violation, and the search for one did not finish")
+	assert.Contains(t, out, "checked with purges added to its VIEW, because TypeOK reads that variable")
+
+	code, out = check(filepath.Join(dir, "Community.cfg"))
 	assert.Equal(t, exitUsage, code, out)
 	assert.Contains(t, out, "Community imports SequencesExt, and there is no SequencesExt.tla beside it")
 
@@ -44,7 +50,7 @@ func TestOutsideModelGetsTheVerdictOfTLC(t *testing.T) {
 	}
 
 	exported := exportEdited(t, "README.md")
-	for _, file := range []string{"Helpers.tla", "Helpers.cfg", "Counted.tla", "Counted.cfg"} {
+	for _, file := range []string{"Helpers.tla", "Helpers.cfg", "Counted.tla", "Bounded.tla", "Bounded.cfg"} {
 		require.NoError(t, os.Rename(filepath.Join(dir, file), filepath.Join(exported, file)))
 	}
 	code, out = check("--spec", exported, "--changed", "--timeout", "2m")

@@ -207,6 +207,9 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 	default:
 		outcome = runModel(ctx, tool, m, o, e)
 	}
+	if operators.err != nil && outcome.Got() == ExpectPass { // an error in the modules is better described by TLC
+		outcome.Verdict, outcome.Problem = tlc.Undecided, operators.err.Error()
+	}
 	if m.outside && reductions.notes != nil && outcome.Verdict == tlc.Pass && m.Expect == ExpectPass {
 		return searchBehindReductions(ctx, tool, outcome, o, e, reductions)
 	}

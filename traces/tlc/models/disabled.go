@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -32,9 +33,11 @@ func (d Disabled) String() string {
 
 // Disabled compares the actions that each quick model took with those that it takes in the original, and
 // returns each lost action once. It stops at a model that shows an action to be never taken. It skips the outcomes that have not passed. The counts
-// of the original are kept in the directory cache.
+// of the original are kept in the directory cache, unless that is "". An error is a noteOnly if the original cannot take a
+// model's constants, and the other models have been compared.
 func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, cache string) ([]Disabled, error) {
 	var lost []Disabled
+	var incomparable error
 	after := p.edit.after
 	anyQuick := slices.ContainsFunc(p.Models, func(m Model) bool { return m.counted() && m.quick() })
 	for _, now := range outcomes {
@@ -42,7 +45,10 @@ func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes 
 			continue
 		}
 		m, original, err := p.originalSteps(ctx, tool, o, now, cache)
-		if err != nil {
+		if errors.Is(err, errRejected) {
+			incomparable = noteOnly{err}
+			continue
+		} else if err != nil {
 			return nil, err
 		}
 		if original != nil && now.Result.Coverage == nil {
@@ -69,7 +75,7 @@ func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes 
 			break
 		}
 	}
-	return lost, nil
+	return lost, incomparable
 }
 
 // neverTaken reports whether a disabled action is still part of its model's next-state action, and is neither taken by
@@ -143,6 +149,9 @@ func (p *Plan) originalSteps(ctx context.Context, tool tlc.Tool, o Options, now 
 	return m, counts, err
 }
 
+// errRejected means that a specification does not take the constants of a configuration.
+var errRejected = errors.New("its constants violate an assumption")
+
 // steps returns the actions that model m takes, with their counts.
 func (r *revision) steps(ctx context.Context, tool tlc.Tool, o Options, m Model, cache string) (map[string]int64, error) {
 	hash, err := m.hash(r.dir, tool.Build)
@@ -150,10 +159,13 @@ func (r *revision) steps(ctx context.Context, tool tlc.Tool, o Options, m Model,
 		return nil, err
 	}
 	file, counts := filepath.Join(cache, "steps-"+hash+".json"), map[string]int64{}
-	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &counts) == nil && len(counts) > 0 {
+	if text, err := os.ReadFile(file); cache != "" && err == nil && json.Unmarshal(text, &counts) == nil && len(counts) > 0 {
 		return counts, nil
 	}
 	run := checkOne(ctx, tool, m, Options{Dir: r.dir, Workers: o.Workers, Timeout: o.Timeout, Coverage: true})
+	if run.Got() == tlc.Assumption {
+		return nil, fmt.Errorf("%s, without the change: %w", m.Name, errRejected)
+	}
 	if run.Verdict != tlc.Pass {
 		return nil, fmt.Errorf("%s, without the change: %s", m.Name, run.Problem)
 	}
@@ -163,9 +175,8 @@ func (r *revision) steps(ctx context.Context, tool tlc.Tool, o Options, m Model,
 			counts[id] = n
 		}
 	}
-	text, err := json.Marshal(counts)
-	if err != nil {
-		return nil, err
+	if text, err := json.Marshal(counts); err == nil && cache != "" {
+		_ = replaceFile(file, text) // the directory may be read-only
 	}
-	return counts, replaceFile(file, text)
+	return counts, nil
 }

@@ -51,6 +51,7 @@ const (
 func (k *mark) missed() bool { return k.tried && k.reachedBy == "" }
 
 // reachMarks finds out which of the marks the passing models reach. After an error, those that are not reached count as untried.
+// The error is a noteOnly if no gap depends on those marks.
 func (p *Plan) reachMarks(ctx context.Context, tool tlc.Tool, o Options, marks []*mark, outcomes []Outcome) error {
 	// A sample that misses one of its situations is undecided, but TLC has evaluated it to its end.
 	passed := slices.DeleteFunc(slices.Clone(outcomes), func(o Outcome) bool {
@@ -63,10 +64,20 @@ func (p *Plan) reachMarks(ctx context.Context, tool tlc.Tool, o Options, marks [
 		}
 	}
 	err := p.runUntilReached(ctx, tool, o, marks, passed)
-	if err != nil && slices.ContainsFunc(marks, func(k *mark) bool { return k.optional }) {
+	if err == nil {
+		return nil
+	}
+	if slices.ContainsFunc(marks, func(k *mark) bool { return k.optional }) {
 		// TLC may object to a mark in an unusual place, which must not hide a gap.
 		required := slices.DeleteFunc(slices.Clone(marks), func(k *mark) bool { return k.optional })
-		err = cmp.Or(p.runUntilReached(ctx, tool, o, required, passed), err)
+		again := p.runUntilReached(ctx, tool, o, required, passed)
+		if again == nil {
+			return noteOnly{err}
+		}
+		err = again
+	}
+	if !slices.ContainsFunc(p.Models, func(m Model) bool { return !m.outside }) {
+		return noteOnly{err}
 	}
 	return err
 }

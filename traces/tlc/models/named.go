@@ -164,7 +164,7 @@ func (g *group) judge(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 		return !slices.ContainsFunc(parsed, func(i int) bool { return outcomes[i].Model.Name == m.Name })
 	})
 	if p, err := g.plan(ctx, tool); err != nil {
-		review.add(failure(ctx, fmt.Errorf("cannot compare the model with the built-in specification: %w", err)))
+		review.add(failure(fmt.Errorf("cannot compare the model with the built-in specification: %w", err)))
 	} else {
 		var own []Outcome
 		for _, i := range parsed {

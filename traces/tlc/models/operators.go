@@ -17,6 +17,8 @@ import (
 
 const operatorsModule = "PurgelabOperators"
 
+const unknownOperators = "cannot tell whether TLC evaluates each ENABLED correctly: %w"
+
 //go:embed PurgelabOperators.tla
 var operatorsText string
 
@@ -38,9 +40,12 @@ func operatorsInTLA(ctx context.Context, tool tlc.Tool, r *modelSources, trees *
 	}
 	outline, err := trees.outlineOf(ctx, tool, r)
 	if err != nil {
-		return c // TLC parses the same modules, and reports the error
+		return correction{err: fmt.Errorf(unknownOperators, err)}
 	}
-	operators, _ := outline.StandardOperatorsUnderEnabled(r.Model) // likewise for a name that the modules lack
+	operators, err := outline.StandardOperatorsUnderEnabled(r.Model)
+	if err != nil {
+		return correction{err: fmt.Errorf(unknownOperators, err)}
+	}
 	for _, operator := range operators {
 		module, name, _ := strings.Cut(operator, "!")
 		c.modules = map[string]string{operatorsModule: operatorsText}

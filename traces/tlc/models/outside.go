@@ -7,7 +7,7 @@ import (
 
 // An outside model imports none of the built-in modules. Its author may leave out a step or a property on purpose, or
 // know that a view is safe, and nothing here can tell that from a slip. TLC therefore checks its configuration as it is
-// written, and only a counterexample (suspicion.go) or the lack of any state overrules TLC's pass.
+// written, and only a search for a counterexample (suspicion.go) or the lack of any state overrules TLC's pass.
 
 // minCopied is the number of equal definitions from which a module of another name can be a copy. Fewer, such as those of
 // vars and Spec, are equal in unrelated modules too.

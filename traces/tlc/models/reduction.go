@@ -78,6 +78,8 @@ const safeView = "PurgelabSafeView"
 type correction struct {
 	extension
 	notes []string
+	// err says why it is not known which changes the model needs. The model then cannot pass.
+	err error
 }
 
 // corrections returns what model m needs for its operators, and for its reductions.

@@ -2,6 +2,7 @@ package models
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -15,10 +16,11 @@ import (
 //
 //   - a step of the user's that is never taken (steps.go, disabled.go);
 //   - a property of theirs that is not checked, is vacuous, or is checked only in the initial state (claims.go, unused.go);
-//   - TLC's warning that a variable changes while it is UNCHANGED.
+//   - TLC's warning that a variable changes while it is UNCHANGED;
+//   - a check for one of these that has not finished.
 //
 // A model without an initial state is undecided even before the review. Everything else is a note, and so is all that
-// concerns only an outside model (outside.go), unless a search finds a counterexample (suspicion.go).
+// concerns only an outside model (outside.go), unless it may hide a counterexample (suspicion.go).
 type Review struct {
 	Reaches  []Reach
 	Disabled []Disabled
@@ -62,18 +64,25 @@ func (r *Review) add(remarks ...remark) {
 	}
 }
 
-// failure returns the remark about a part of the review that could not be made. TLC's own verdict stands, unless the
-// user's time has run out.
-func failure(ctx context.Context, err error) remark {
-	return remark{text: err.Error(), gap: ctx.Err() != nil}
+// failure returns the gap for a part of the review that could not be made.
+func failure(err error) remark { return remark{text: err.Error(), gap: true} }
+
+// noteOnly marks the error of a part of the review that could not have found a gap.
+type noteOnly struct{ error }
+
+// addError adds a gap for an error that is not nil, or a note if it is a noteOnly and ctx is not done.
+func (r *Review) addError(ctx context.Context, err error) {
+	if _, harmless := errors.AsType[noteOnly](err); harmless && ctx.Err() == nil {
+		r.add(remark{text: err.Error()})
+	} else if err != nil {
+		r.add(failure(err))
+	}
 }
 
 // Review makes the checks that follow the models, however those were selected. Its arguments are those of Reach.
 func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, proved []string) (r Review) {
 	e := p.examine(proved)
-	if err := p.reachMarks(ctx, tool, o, e.marks, outcomes); err != nil {
-		r.add(failure(ctx, err))
-	}
+	r.addError(ctx, p.reachMarks(ctx, tool, o, e.marks, outcomes))
 	r.Reaches = e.reaches(outcomes)
 	r.add(e.slips...)
 	for _, outcome := range outcomes {
@@ -88,12 +97,10 @@ func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 	if r.Gaps != nil {
 		return r
 	}
-	cache, err := tlc.CacheDir()
-	if err == nil {
-		r.Disabled, err = p.Disabled(ctx, tool, o, outcomes, cache)
-	}
-	if err != nil {
-		r.add(failure(ctx, fmt.Errorf("cannot tell whether the change disables an action: %w", err)))
+	cache, _ := tlc.CacheDir() // it only saves time
+	var err error
+	if r.Disabled, err = p.Disabled(ctx, tool, o, outcomes, cache); err != nil {
+		r.addError(ctx, fmt.Errorf("cannot tell whether the change disables an action: %w", err))
 	}
 	r.add(p.judgeDisabled(r.Disabled, outcomes)...)
 	return r

@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -10,11 +11,12 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// The syntax of an outside model can show that its pass may be false, but not that it is. A suspicion therefore changes
-// the verdict only if a search finds the counterexample.
+// The syntax of an outside model can show that its pass may be false, but not that it is. A search therefore decides. If
+// that search does not finish, the model is undecided.
 
 // searchTime limits such a search, beyond twice the time that the pass took. Without its view, a model may be infinite.
-const searchTime = 10 * time.Second
+// Tests shorten it.
+var searchTime = 10 * time.Second
 
 // searchAfter checks the model of a pass again, with the extension e.
 func searchAfter(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, e extension) Outcome {
@@ -25,7 +27,13 @@ func searchAfter(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, 
 	return found
 }
 
-// searchBehindReductions returns the violation that the suspect reductions of a passing model hide, or else the pass.
+// unfinished says why a search of searchAfter has no result.
+func unfinished(found Outcome) string {
+	return "did not finish (" + oneLine(found.Problem) + ")"
+}
+
+// searchBehindReductions returns the violation that the suspect reductions of a passing model hide. The pass stands
+// only if the model passes without them too.
 func searchBehindReductions(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, e extension, safe correction) Outcome {
 	found := searchAfter(ctx, tool, passed, o, e.and(safe.extension))
 	notes := strings.Join(safe.notes, "\n")
@@ -38,21 +46,22 @@ func searchBehindReductions(ctx context.Context, tool tlc.Tool, passed Outcome, 
 		passed.Verdict, passed.Problem = tlc.Undecided, "not finished: "+context.Cause(ctx).Error()
 	case found.Verdict == tlc.Pass:
 		passed.note("it also passes when it is " + strings.Join(safe.notes, ", and "))
-	case found.Result != nil:
-		passed.note(fmt.Sprintf("no violation in %.0f s when it is %s", found.Result.Seconds, strings.Join(safe.notes, ", and ")))
 	default:
-		passed.Verdict, passed.Problem = tlc.Undecided, found.Problem
+		passed.Verdict = tlc.Undecided
+		passed.Problem = fmt.Sprintf("its VIEW or SYMMETRY may hide a violation, and the search for one %s: "+
+			"make the following change in %s, and bound the model if it is then infinite", unfinished(found), filepath.Base(passed.Model.Cfg))
+		passed.note(notes)
 	}
 	return passed
 }
 
-// refute turns the note that a passing outside model checks a predicate only in the initial state into a gap, if the
-// predicate is false in a later state.
+// refute turns the note that a passing outside model checks a predicate only in the initial state into a gap, unless
+// the predicate holds in every state.
 func (p *Plan) refute(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, s initialOnly) remark {
 	note := remark{model: passed.Model.Name, text: s.fact}
 	operators, reductions, err := corrections(ctx, tool, p.edit.after.dir, passed.Model, p.trees)
 	if err != nil {
-		return failure(ctx, err)
+		return failure(err)
 	}
 	o.Dir = p.edit.after.dir
 	found := searchAfter(ctx, tool, passed, o, operators.and(reductions.extension).and(extension{
@@ -64,9 +73,12 @@ func (p *Plan) refute(ctx context.Context, tool tlc.Tool, passed Outcome, o Opti
 		fact := fmt.Sprintf("%s, and it is false after step %d", s.fact, len(found.Result.Trace)-1)
 		return slip(false, note.model, fact, s.advice)
 	case ctx.Err() != nil:
-		return failure(ctx, context.Cause(ctx))
-	case found.Verdict == tlc.Pass:
-		note.text += ", but it holds in every state"
+		return failure(context.Cause(ctx))
+	case found.Verdict != tlc.Pass:
+		return slip(false, note.model, s.fact+", and the search of the other states "+unfinished(found), s.advice)
+	case operators.err != nil:
+		return failure(operators.err)
 	}
+	note.text += ", but it holds in every state"
 	return note
 }

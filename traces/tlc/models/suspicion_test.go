@@ -1,9 +1,12 @@
 package models
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -47,4 +50,61 @@ func TestOutsideModelPassesOnlyWithoutACounterexample(t *testing.T) {
 
 	o := checkOwn(t, tool, absolute(t, tankDir), writeFile(t, filepath.Join(dir, "Store.cfg"), "INIT Init NEXT Next INVARIANT Correct"))
 	assert.Equal(t, tlc.Pass, o.Verdict, "the operators in TLA+ give the values of TLC's: %s", o.Problem)
+}
+
+// Each of these models passes as it is written, and the search that must confirm that has no end.
+func TestUnfinishedSearchIsNoPass(t *testing.T) {
+	suite.Integration(t)
+	defer func(limit time.Duration) { searchTime = limit }(searchTime)
+	searchTime = 0
+	tool, dir := sharedTLC(t), t.TempDir()
+	writeFile(t, filepath.Join(dir, "Log.tla"), `---- MODULE Log ----
+EXTENDS Naturals
+VARIABLES appends, purged
+Init == appends = 0 /\ purged = FALSE
+Next == appends' = appends + 1 /\ purged' \in BOOLEAN
+Small == appends < 2000000000
+Seen == purged \in BOOLEAN /\ appends >= 0
+View == purged
+====`)
+	for cfg, want := range map[string]string{
+		"INVARIANT Small": "its VIEW or SYMMETRY may hide a violation, and the search for one did not finish",
+		"PROPERTY Seen":   "did not finish",
+	} {
+		o := checkOwn(t, tool, absolute(t, tankDir), writeFile(t, filepath.Join(dir, "Log.cfg"), "INIT Init NEXT Next VIEW View "+cfg))
+		assert.Equal(t, ExpectPass, o.Got(), cfg)
+		assert.Equal(t, tlc.Undecided, o.Verdict, cfg)
+		assert.Contains(t, o.Problem, want, cfg)
+	}
+}
+
+// TLC passes the model, and stops with an error when it evaluates the predicate in the second state.
+func TestFailedSearchIsNoPass(t *testing.T) {
+	suite.Integration(t)
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "Log.tla"), `---- MODULE Log ----
+EXTENDS Sequences
+VARIABLE log
+Init == log = <<1>>
+Next == log' = <<>>
+First == log[1] = 1
+====`)
+	o := checkOwn(t, sharedTLC(t), absolute(t, tankDir), writeFile(t, filepath.Join(dir, "Log.cfg"), "INIT Init NEXT Next PROPERTY First"))
+	assert.Equal(t, tlc.Undecided, o.Verdict)
+	assert.Contains(t, o.Problem, "the search of the other states did not finish")
+}
+
+func TestFailedReviewIsNoPass(t *testing.T) {
+	crash := errors.New("the JVM crashed")
+	for err, want := range map[error]tlc.Verdict{
+		crash:                                    tlc.Undecided,
+		fmt.Errorf("marks: %w", noteOnly{crash}): tlc.Pass,
+	} {
+		var review Review
+		review.addError(t.Context(), err)
+		o := Outcome{Model: Model{Expect: ExpectPass}, Verdict: tlc.Pass}
+		o.apply(review, nil)
+		assert.Equal(t, want, o.Verdict, err)
+		assert.Contains(t, o.Problem+o.Notes, crash.Error())
+	}
 }

@@ -1,0 +1,4 @@
+---- MODULE Bounded ----
+EXTENDS Counted
+Few == purges <= 2
+====
