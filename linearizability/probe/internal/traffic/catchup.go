@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -66,24 +67,25 @@ func (s *settling) markSettled(w *wait) {
 }
 
 // awaitPurges waits until the broker has applied the purges that it acknowledged. It reads the log
-// until the given messages, which they should remove, are gone.
+// until the messages that they select are gone, and the given ones too.
 //
 // A purge of an empty log cannot be observed, so it also asks the adapter. If that cannot tell, it waits
-// for a fixed time after the last acknowledgement: Options.MaxPurgeDelay if set, or else twice the longest
-// delay seen. Each replica applies a purge in its own time, so it then waits until they agree.
+// for a fixed time after the last acknowledgement: Options.MaxPurgeDelay if set, or else purgeDelays.margin.
+// Each replica applies a purge in its own time, so it then waits until they agree.
 func (s *settling) awaitPurges(ctx context.Context, w *wait, removed []op.Payload) error {
 	acknowledged := s.generator.lastPurge()
 	if acknowledged.IsZero() {
 		return nil
 	}
-	if len(removed) > 0 {
-		if err := s.awaitRemoval(ctx, w, removed); err != nil {
-			return err
-		}
-		s.purgeDelay = max(s.purgeDelay, time.Since(acknowledged))
+	due := s.latePurges.pending()
+	for _, m := range removed {
+		due[m] = cmp.Or(due[m], acknowledged)
+	}
+	if err := s.watchPurges(ctx, w, due); err != nil {
+		return err
 	}
 	if err := s.awaitApplied(ctx, acknowledged); errors.Is(err, errors.ErrUnsupported) {
-		margin := cmp.Or(s.options.MaxPurgeDelay, max(2*s.purgeDelay, minPurgeMargin))
+		margin := cmp.Or(s.options.MaxPurgeDelay, s.purgeDelays.margin(s.options.SettleTimeout))
 		w.sleep(ctx, time.Until(acknowledged.Add(margin)))
 	} else if err != nil {
 		return fmt.Errorf("waiting for the purges to apply: %w", err)
@@ -92,6 +94,48 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, removed []op.Payloa
 		return nil // the reads that follow show more than the replicas would
 	}
 	return s.compareReplicas(ctx)
+}
+
+// watchPurges reads the log until it has none of the messages in due, and measures how long that took.
+func (s *settling) watchPurges(ctx context.Context, w *wait, due map[op.Payload]time.Time) error {
+	if len(due) == 0 || !s.readsLog() {
+		return nil
+	}
+	var seen []time.Time // when the purges were acknowledged whose messages a read has returned
+	err := w.until(ctx, func() (bool, error) {
+		read, err := s.readLog(ctx, true)
+		before := len(seen)
+		for _, m := range read {
+			if acknowledged, ok := due[m]; ok {
+				seen = append(seen, acknowledged)
+			}
+		}
+		return len(seen) == before, err
+	})
+	if err != nil {
+		return err
+	}
+	s.latePurges.forget(due)
+	d := &s.purgeDelays
+	bound := time.Since(slices.MinFunc(slices.Collect(maps.Values(due)), time.Time.Compare))
+	d.bound = min(cmp.Or(d.bound, bound), bound)
+	if seen != nil {
+		d.longest = max(d.longest, time.Since(slices.MinFunc(seen, time.Time.Compare)))
+	}
+	return nil
+}
+
+// readsLog reports whether the broker's log can be read without consuming it.
+func (t *Traffic) readsLog() bool {
+	return t.profile.Has(operation.FeaturePollOffset) || t.profile.Has(operation.FeaturePollFirst)
+}
+
+// learn takes a request that has its answer. lines is the length of the history by then.
+func (t *Traffic) learn(o *operation.Op, lines int) {
+	t.generator.learn(o)
+	if t.latePurges != nil {
+		t.latePurges.add(o, lines, t.profile.Contract().HasOpaquePositions())
+	}
 }
 
 func (s *settling) awaitApplied(ctx context.Context, acknowledged time.Time) error {
@@ -114,7 +158,7 @@ func (s *settling) awaitApplied(ctx context.Context, acknowledged time.Time) err
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
 	begin, has, c := time.Now(), s.profile.Has, s.profile.Contract()
 	logLags := c.AllowsStaleReads() || c.AllowsShortPolls()
-	if logLags && (has(operation.FeaturePollOffset) || has(operation.FeaturePollFirst)) {
+	if logLags && s.readsLog() {
 		err = w.until(ctx, func() (bool, error) {
 			read, err := s.readLog(ctx, true)
 			expired := s.profile.MaxAge > 0 && len(read) == 0

@@ -202,6 +202,6 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		}
 	}
 	c.trackDeliveries(o, pull)
-	c.generator.learn(o)
+	c.learn(o, c.recorder.lineCount())
 	return nil
 }

@@ -82,7 +82,7 @@ func (p *Past) Fork(w io.Writer, lines, reserved int, neighbours Neighbours) *Fo
 		r.Fence(old.recorder.fencer.broker)
 	}
 	t := New(old.broker, old.profile, r, options)
-	t.purgeDelay, t.clients[0].connections = old.purgeDelay, old.clients[0].connections
+	t.purgeDelays, t.clients[0].connections = old.purgeDelays, old.clients[0].connections
 	f := &Fork{Player: t.Player(max(reserved, old.generator.appended())), Recorder: r}
 
 	var inFlight []operation.Op
@@ -137,7 +137,7 @@ func (f *Fork) recall(o operation.Op) {
 				c.held = append(c.held, delivery{o.Ask.Key, record.Payload})
 			}
 		}
-		f.generator.learn(&o)
+		f.learn(&o, r.lineCount())
 		f.sent(&o, nil)
 		f.Answered = append(f.Answered, o)
 		return

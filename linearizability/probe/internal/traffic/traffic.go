@@ -65,10 +65,10 @@ type Traffic struct {
 	scripted    bool
 	recreations recreations
 
-	// Only Settle uses these: the longest delay of a purge so far, round-robin counters that select
+	// Only Settle uses these: the delays of purges so far, round-robin counters that select
 	// the consumer to drain during a wait and directly after a purge, and the number of waits that
 	// timed out.
-	purgeDelay                   time.Duration
+	purgeDelays                  purgeDelays
 	canary, firstReader, overdue int
 	// countDelay is the longest time that the counters have lagged.
 	countDelay time.Duration
@@ -81,6 +81,8 @@ type Traffic struct {
 	unacked map[string][]operation.Record
 
 	ledger ledger
+	// latePurges is nil unless the contract allows them.
+	latePurges *latePurges
 
 	// checksums holds, by name, the hash of each padded payload that a read has returned intact.
 	checksums sync.Map
@@ -111,6 +113,9 @@ func New(b adapter.Broker, p *adapter.Profile, r *Recorder, o Options) *Traffic 
 		v.firstSettle = 0 // retention may leave nothing for a partial purge to remove
 	}
 	t.generator = newGenerator(p, random, v)
+	if p.Contract().AllowsLatePurges() {
+		t.latePurges = &latePurges{}
+	}
 	for id := range o.Clients {
 		t.clients = append(t.clients, &client{Traffic: t, id: id})
 	}
