@@ -46,11 +46,12 @@ func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
 	// Replays may be incomplete this many times for each that counts, and before the first.
 	const maxIncomplete = 10
 	refusal := ""
+	var premise search.Premise
 	for attempt, counted := 1, 0; ; attempt++ {
 		if c.Script != nil {
 			c.Attempt = attempt
 		}
-		p, err := search.RunOne(ctx, c)
+		p, err := search.RunOne(ctx, c, &premise)
 		if err != nil {
 			return nil, err
 		}

@@ -145,6 +145,9 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 	if n := e.reports.Unexamined(); n > 0 && ctx.Err() == nil {
 		e.out.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", n)
 	}
+	if e.tally[outcome.Failed] == 0 && e.basis.Obstacle == "" && e.err == nil && ctx.Err() == nil {
+		e.basis.Obstacle = e.premise.Doubt(ctx, *root, e.out)
+	}
 	return &e.summary, errors.Join(e.err, e.update(ctx.Err() != nil || e.err != nil), e.writePage())
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide"
+	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/decide/reduce"
 	"purgelab/linearizability/probe/internal/explain"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
@@ -21,9 +22,12 @@ type Probe struct {
 	Result *result.Result
 }
 
+// Premise is shared by the probes of one broker, so that only the first tests it.
+type Premise = live.Premise
+
 // RunOne runs a probe that is no part of a search.
-func RunOne(ctx context.Context, c config.Config) (*Probe, error) {
-	return runProbe(ctx, c, decide.NewPrecedents(nil), explain.New(nil))
+func RunOne(ctx context.Context, c config.Config, premise *Premise) (*Probe, error) {
+	return runProbe(ctx, c, premise, decide.NewPrecedents(nil), explain.New(nil))
 }
 
 // MarkUndecided changes the probe's verdict, in its result and in its files.
@@ -34,7 +38,7 @@ func (p *Probe) MarkUndecided(reason string) error {
 	return bugreport.WriteFiles(d)
 }
 
-func runProbe(ctx context.Context, c config.Config, precedents *decide.Precedents, x *explain.Explainer) (*Probe, error) {
+func runProbe(ctx context.Context, c config.Config, premise *Premise, precedents *decide.Precedents, x *explain.Explainer) (*Probe, error) {
 	recording, out, err := live.Record(ctx, c)
 	if err != nil {
 		return nil, err
@@ -43,6 +47,11 @@ func runProbe(ctx context.Context, c config.Config, precedents *decide.Precedent
 	defer replays.Close()
 	replays.Workloads = true
 	p := &Probe{Outcome: decide.NewJudge(replays, precedents).DecideOne(ctx, recording), Output: out}
+	if p.Verdict() == verdict.Pass {
+		if doubt := premise.Doubt(ctx, recording.Config, out); doubt != "" {
+			p.Status, p.Reason = outcome.Undecided, doubt
+		}
+	}
 	p.Result, err = x.Workload(ctx, replays, p.Outcome)
 	return p, err
 }

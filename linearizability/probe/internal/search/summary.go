@@ -97,6 +97,7 @@ type search struct {
 	timeLimit  time.Duration
 	precedents *decide.Precedents
 	explainer  *explain.Explainer
+	premise    Premise
 
 	mu      sync.Mutex // guards the remaining fields
 	tally   outcome.Tally

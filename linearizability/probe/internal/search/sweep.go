@@ -113,7 +113,7 @@ func (s *sweeping) runSeed(ctx context.Context, _ uint64) (none struct{}, err er
 		return none, play.Usage(err)
 	}
 	c.Replied = s.running.Replied
-	p, err := runProbe(ctx, c, s.precedents, s.explainer)
+	p, err := runProbe(ctx, c, &s.premise, s.precedents, s.explainer)
 	if err != nil {
 		return none, err
 	}

@@ -1,0 +1,83 @@
+package live
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/result"
+)
+
+// Premise is what the faults of a disk assume: that the broker keeps its state in the data directories. A broker that keeps
+// it elsewhere survives them whether it fsyncs or not.
+//
+// The probe tests that on a broker of its own, by rolling the directories back. The zero value is ready, and tests only once.
+// It is safe for concurrent use.
+type Premise struct {
+	once sync.Once
+	part string // what survived the rollback
+	err  error
+}
+
+// Doubt says why a probe with the options c must not pass, or returns "".
+func (m *Premise) Doubt(ctx context.Context, c config.Config, out *play.Output) string {
+	f := fault.First(c.Faults, func(f *fault.Fault) bool {
+		return f.Needs&fault.DataDirectory != 0 && !f.KeepsData && (!f.AtCall || c.Store == "")
+	})
+	if f == nil || !c.Local() || !userPlacesData(&c) {
+		return ""
+	}
+	m.once.Do(func() {
+		out.Say("checking that the broker keeps its state in its data directory")
+		m.err = out.Guard(func() (err error) {
+			m.part, err = findOutside(ctx, c, out)
+			return err
+		})
+	})
+	switch {
+	case m.err != nil:
+		return fmt.Sprintf("the fault %s may not reach the broker's state, because the broker did not work when its data directory "+
+			"was replaced by an earlier copy; make it keep all its state in {data}: %s", f.Name, out.Redact(m.err))
+	case m.part != "":
+		return fmt.Sprintf("the fault %s does not reach the broker's %s, which survive when its data directory is replaced by "+
+			"an earlier copy; make it keep them in {data}, or leave out the faults of the disk", f.Name, m.part)
+	}
+	return ""
+}
+
+// userPlacesData reports whether the user, and not the probe, decides where the nodes keep their state.
+func userPlacesData(c *config.Config) bool {
+	namesStorage := func(arg string) bool { return strings.HasPrefix(arg, "--storage") }
+	return c.NodeCommand != "" || c.Server.Storage != "" || slices.ContainsFunc(c.Server.Args, namesStorage)
+}
+
+func findOutside(ctx context.Context, c config.Config, out *play.Output) (part string, err error) {
+	c.Faults, c.Script, c.Vary, c.Log, c.Progress, c.Replied = []string{fault.Kill.Name}, nil, false, nil, nil, nil
+	if c.Out, err = os.MkdirTemp("", "purgelab-rollback-"); err != nil {
+		return "", err
+	}
+	defer removeTemporary(out, c.Out)
+	if err := result.Claim(c.Out, false); err != nil {
+		return "", err
+	}
+	p := New(c)
+	p.Owner = out
+	nodes, err := Deploy(ctx, p, p.Path(result.LogsDir))
+	if err != nil {
+		return "", err
+	}
+	defer nodes.close(out)
+	if err := p.Topic.Open(p.Adapter.Open, nodes, p.NoteOfAdapter); err != nil {
+		return "", err
+	}
+	if err := p.Topic.Create(ctx, nodes.Cluster); err != nil {
+		return "", err
+	}
+	return p.target(nodes, false).FindOutside(ctx, p.Topic.describe())
+}
