@@ -2,14 +2,17 @@ package live
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 )
@@ -79,5 +82,19 @@ func findOutside(ctx context.Context, c config.Config, out *play.Output) (part s
 	if err := p.Topic.Create(ctx, nodes.Cluster); err != nil {
 		return "", err
 	}
-	return p.target(nodes, false).FindOutside(ctx, p.Topic.describe())
+	part, err = p.target(nodes, false).FindOutside(ctx, p.Topic.describe())
+	if errors.Is(err, cluster.ErrExited) { // that error refers to logs which are about to be removed
+		err = fmt.Errorf("a node %w%s", cluster.ErrExited, lastLines(p, nodes))
+	}
+	return part, err
+}
+
+// lastLines returns a clause for each node that quotes the end of its log.
+func lastLines(p *Probe, nodes *Deployment) (text string) {
+	for _, n := range nodes.Nodes {
+		if line := cluster.LastLine(filepath.Join(nodes.logs, n.Name+".log"), p.Secrets().Foreign); line != "" {
+			text += fmt.Sprintf("; the log of %s ends with: %s", n.Name, line)
+		}
+	}
+	return text
 }
