@@ -296,7 +296,7 @@ Matching(k, c) == 0 .. End(k)
    known to match up to offset o, so positions below it stay valid. Requests in
    flight name the old incarnation and are lost, except purge intents, which the
    metadata plane keeps.
-   Go: impl/replica.openBase *)
+   Go: impl/replica.lineage.open *)
 NewIncarnation(q, o) ==
     /\ Begins /\ MayBegin
     /\ q = NoRequest.q \/ (q \in Mutations /\ MayLose(q) /\ MayDo(q))

@@ -94,7 +94,7 @@ Propose(p, kind, below) ==
     /\ UNCHANGED <<gap, roles, committed, world>>
 
 (* It takes an append only if it has room, and so has a majority.
-   Go: impl/replica.lacksRoom *)
+   Go: impl/replica.fullDisk.refuses *)
 Publish(p) ==
     /\ Serves(p) /\ Start(Own(Asked)) = 0 /\ appends < MaxAppends /\ appends' = appends + 1
     /\ Free(leader[p]) > 0 /\ IsMajority({r \in Up : Free(r) > 0})

@@ -242,7 +242,7 @@ CommitInstall(x) ==
 (* ACTION DropTransfer
    The replica abandons the download, because the sender has purged or withdrawn
    the snapshot, an fsync failed, or it has caught up.
-   Go: impl/replica.abandonFetch *)
+   Go: impl/replica.download.abandon *)
 DropTransfer ==
     /\ Running
     /\ stage.x # NoOffer

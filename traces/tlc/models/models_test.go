@@ -234,7 +234,7 @@ func TestEditorFindsEveryModule(t *testing.T) {
 
 var (
 	reGoLine      = regexp.MustCompile(`(?s)Go:\s(.*?)\*\)`)
-	reGoReference = regexp.MustCompile(`(impl/[a-z/]+)\.(\w+)`)
+	reGoReference = regexp.MustCompile(`(impl/[a-z/]+)\.(?:(\w+)\.)?(\w+)`)
 )
 
 // Every Go function that a comment in a TLA+ module names exists.
@@ -254,6 +254,8 @@ func TestCommentsNameGoFunctions(t *testing.T) {
 		if packages[ref[1]] == "" {
 			packages[ref[1]] = concatenated(filepath.Join(specDir, "..", ref[1], "*.go"))
 		}
-		require.True(t, strings.Contains(packages[ref[1]], ") "+ref[2]+"(") || strings.Contains(packages[ref[1]], "func "+ref[2]+"("), "%s does not exist", ref[0])
+		source, receiver, name := packages[ref[1]], ref[2], ref[3]
+		method := strings.Contains(source, receiver+") "+name+"(")
+		require.True(t, method || receiver == "" && strings.Contains(source, "func "+name+"("), "%s does not exist", ref[0])
 	}
 }
