@@ -95,7 +95,7 @@ func TestLostMemory(t *testing.T) {
 			for id, m := range p.members {
 				names, err := p.disks[id].FS().List("meta")
 				require.NoError(t, err)
-				require.ElementsMatch(t, []string{"member", m.cfg.member.DataDir + "/"}, names, "files of members before are gone")
+				require.ElementsMatch(t, []string{"member", "member.opened", m.cfg.member.DataDir + "/"}, names, "files of members before are gone")
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 
@@ -55,6 +56,9 @@ func TestForgottenJournalIsRefused(t *testing.T) {
 	for _, n := range names {
 		require.NoError(t, fs.Remove("test", "p0/journal/"+strings.TrimSuffix(n, "/")))
 	}
+	require.ErrorIs(t, c.boot(1), corrupt.ErrCorrupt)
+
+	require.NoError(t, fs.Remove("test", "p0/member.opened")) // as in a directory of an earlier release
 	var forgotten *ForgottenError
 	require.ErrorAs(t, c.boot(1), &forgotten)
 	require.Greater(t, forgotten.Front, forgotten.Last)

@@ -117,7 +117,7 @@ func TestCatchesUpByTransfer(t *testing.T) {
 			c.reach("reclaimed", func() bool { return c.count(id, observe.ReclaimOld, "") > 0 })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
-			require.Equal(t, []string{"h1/", "member"}, names)
+			require.Equal(t, []string{"h1/", "member", "member.opened"}, names)
 			c.crash(id, true)
 			require.NoError(t, c.boot(id))
 			c.reach("everything is everywhere", c.whole)

@@ -258,7 +258,7 @@ func (l *life) rest(name string) {
 	}
 	names, err := l.disks[l.of.id-1].FS().List("p0")
 	require.NoError(l.t, err)
-	require.Len(l.t, names, 2, "%s: the record and one data directory are left: %v", name, names)
+	require.Len(l.t, names, 3, "%s: the two records of the member and one data directory are left: %v", name, names)
 }
 
 func TestInstallCrashPoints(t *testing.T) {

@@ -47,7 +47,7 @@ func TestInstallFails(t *testing.T) {
 			c.reach("reclaimed", func() bool { return !c.replicas[id-1].member().download.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
-			require.Len(t, names, 2, "%s: %v", rule, names)
+			require.Len(t, names, 3, "%s: %v", rule, names)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func TestStagingDirectoryIsReusedWithoutCompaction(t *testing.T) {
 	c.reach("reclaimed", func() bool { return !c.replicas[id-1].member().download.oldDirs })
 	names, err := c.disks[id-1].FS().List("p0")
 	require.NoError(t, err)
-	require.Equal(t, []string{"h1/", "member"}, names)
+	require.Equal(t, []string{"h1/", "member", "member.opened"}, names)
 	require.Equal(t, 1, c.count(id, observe.CommitInstall, ""))
 	c.same()
 }

@@ -123,7 +123,7 @@ func crashesAnew(t *testing.T, compact Compaction, power bool, after crashfs.Act
 	require.Equal(t, op.OK, c.do(c.store(0)).Code)
 	names, err := c.disks[0].FS().List("p0/journal")
 	require.NoError(t, err)
-	require.Greater(t, len(names), 2, names)
+	require.Greater(t, len(names), 3, names)
 	require.Equal(t, compact.On(), slices.Contains(names, "start"), names)
 	c.crash(1, true)
 	left, hit := nth, ""

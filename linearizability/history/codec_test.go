@@ -29,7 +29,7 @@ func fuzzer(seed int64) *fuzz.Fuzzer {
 		func(x *op.Code, c fuzz.Continue) { *x = op.Code(c.Intn(int(op.BadRequest) + 1)) },
 		func(r *op.Request, c fuzz.Continue) {
 			c.FuzzNoCustom(r)
-			r.Batch, r.MaxBytes = nil, 0
+			r.Batch, r.MaxBytes, r.Original = nil, 0, 0
 			if r.Kind != op.Append {
 				r.Payloads = nil
 			}

@@ -223,7 +223,7 @@ func TestSwitchIsAtomic(t *testing.T) {
 func TestWipeRemovesTheBootRecordLast(t *testing.T) {
 	before := diskIn(t, "intact")
 	d := dirOn(before.FS(), 1)
-	require.NoError(t, errors.Join(d.Load(), d.RecordBoot(1, false)))
+	require.NoError(t, errors.Join(d.Load(), d.RecordBoot(1, false), d.RecordOpened()))
 	for rule, done := faultfs.New(faultfs.FailAfter), false; !done; rule.Nth++ {
 		disk, faults := before.Clone(), faultfs.NewSet(rule)
 		d.FS = faults.Wrap(disk.FS())
