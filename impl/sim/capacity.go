@@ -93,7 +93,7 @@ func (f *Faults) ShrinkDisks(bytes []int64) {
 		m := &f.machines[id]
 		used := m.Disk.Used(blockBytes)
 		room := bytes[id-1]
-		for room < reserve.DefaultBytes(used+room) {
+		for room-room%blockBytes < reserve.DefaultBytes(used+room) { // only whole blocks are free
 			room += blockBytes
 		}
 		*m.volume = host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: used + room}
