@@ -102,7 +102,7 @@ func (j *Journal) Prove() error {
 	if now == j.recorded {
 		return nil
 	}
-	if err := record.Write(j.o.FS, "journal.end", endFile(j.o.Dir), j.o.Identity, now.encode()); err != nil {
+	if err := record.Write(j.o.FS, "journal.prove", endFile(j.o.Dir), j.o.Identity, now.encode()); err != nil {
 		if errors.Is(err, record.ErrNotSynced) { // later fsyncs of the directory prove nothing either
 			j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 			return j.failed

@@ -340,11 +340,11 @@ journal.open.mkdir-sync syncdir .
 journal.open.mkdir mkdir p0/journal
 journal.open.mkdir-sync syncdir p0
 journal.open.dirsync syncdir p0/journal
-journal.end.create create p0/journal/end.tmp
-journal.end.write write p0/journal/end.tmp at 0 bytes 56
-journal.end.sync sync p0/journal/end.tmp
-journal.end.rename rename p0/journal/end.tmp -> p0/journal/end
-journal.end.dirsync syncdir p0/journal
+journal.prove.create create p0/journal/end.tmp
+journal.prove.write write p0/journal/end.tmp at 0 bytes 56
+journal.prove.sync sync p0/journal/end.tmp
+journal.prove.rename rename p0/journal/end.tmp -> p0/journal/end
+journal.prove.dirsync syncdir p0/journal
 journal.roll.create create p0/journal/00000001.log
 journal.roll.write write p0/journal/00000001.log at 0 bytes 40
 journal.roll.sync sync p0/journal/00000001.log

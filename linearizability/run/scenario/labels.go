@@ -22,6 +22,7 @@ var labelGroups = []struct{ suffixes, stems []string }{
 			"journal.open.sync", "journal.reclaim",
 			"journal.roll.create", "journal.roll.dirsync", "journal.roll.room", "journal.roll.sync",
 			"journal.roll.sync-old", "journal.roll.trim", "journal.roll.write", "journal.sync",
+			"member.opened.remove", "member.opened.remove.dirsync",
 			"overflow.discard", "overflow.open.dirsync", "overflow.reclaim",
 			"purge.bookmark.dirsync", "purge.bookmark.unlink", "purge.reclaim.file",
 			"purge.reclaim.folder", "purge.segment.dirsync", "purge.segment.unlink",
@@ -42,7 +43,7 @@ var labelGroups = []struct{ suffixes, stems []string }{
 		stems: []string{
 			"checkpoint.record", "engine.open.forget", "engine.store", "engine.store.checkpoint",
 			"journal.begin", "journal.clear",
-			"journal.compact", "overflow.commit",
+			"journal.compact", "journal.prove", "member.opened", "overflow.commit",
 			"purge.begin", "purge.complete", "purge.frontier", "purge.gen",
 			"purge.reset", "purge.switch.checkpoint", "replica.base", "replica.boot",
 			"replica.doubt", "replica.member", "replica.seal", "replica.stop",
@@ -60,12 +61,6 @@ var labelGroups = []struct{ suffixes, stems []string }{
 		suffixes: []string{".truncate", ".sync"},
 		stems: []string{
 			"bookmark.cut", "segment.cut",
-		},
-	},
-	{ // Journal.writeProof
-		suffixes: []string{"", "-sync", "-undo"},
-		stems: []string{
-			"journal.open.prove", "journal.prove",
 		},
 	},
 	{ // engine.Clear
