@@ -112,22 +112,22 @@ func (c *Config) findMember() error {
 }
 
 func (c *Config) openedMember() opened.Member {
-	return opened.Member{FS: c.FS, Dir: c.Dir, Identity: c.identity(), ID: c.member.ID, DataDir: c.member.DataDir}
+	return opened.Member{FS: c.FS, Dir: c.Dir, Identity: c.identity(), ID: c.member.ID, DataDir: c.member.DataDir, Journal: c.dataDir() + "/journal"}
 }
 
 // openJournal opens the member's journal, which must still exist if the member has opened it before.
 func (c *Config) openJournal() (*journal.Journal, error) {
-	dir := c.dataDir() + "/journal"
+	m := c.openedMember()
 	if c.opened {
-		if err := opened.CheckJournal(c.FS, dir); err != nil {
+		if err := m.CheckJournal(); err != nil {
 			return nil, err
 		}
 	}
-	jr, _, err := journal.Open(journal.Options{FS: c.FS, Dir: dir, Identity: c.identity(), FileBytes: c.JournalBytes, Logger: c.Logger})
+	jr, _, err := journal.Open(journal.Options{FS: c.FS, Dir: m.Journal, Identity: c.identity(), FileBytes: c.JournalBytes, Logger: c.Logger})
 	if err != nil || c.opened {
 		return jr, err
 	}
-	if err := c.openedMember().Record(); err != nil {
+	if _, err := m.Record(); err != nil {
 		return nil, errors.Join(err, jr.Close())
 	}
 	return jr, nil

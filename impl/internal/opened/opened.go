@@ -30,6 +30,7 @@ type Member struct {
 	Identity record.Identity
 	ID       uint64
 	DataDir  string
+	Journal  string // the directory
 }
 
 func (m Member) file() string { return m.Dir + "/" + Name }
@@ -51,14 +52,20 @@ func (m Member) Check() (bool, error) {
 	return true, nil
 }
 
-// Record records that m has opened its journal. A full disk must not keep a member from starting, so it then leaves
-// that to the next startup.
-func (m Member) Record() error {
-	err := record.Write(m.FS, "member.opened", m.file(), m.Identity, m.value())
-	if errors.Is(err, vfs.ErrNoSpace) && !errors.Is(err, record.ErrNotSynced) {
-		return nil
+// Record records that m has opened its journal, and reports whether it did. A full disk must not keep a member from starting.
+// If that has left the journal without a file, or has no room for the record, the next startup tries again.
+func (m Member) Record() (bool, error) {
+	err := m.CheckJournal()
+	if errors.Is(err, corrupt.ErrCorrupt) {
+		return false, nil
 	}
-	return err
+	if err == nil {
+		err = record.Write(m.FS, "member.opened", m.file(), m.Identity, m.value())
+	}
+	if errors.Is(err, vfs.ErrNoSpace) && !errors.Is(err, record.ErrNotSynced) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // Forget durably removes the record, if there is one.
@@ -70,10 +77,10 @@ func (m Member) Forget() error {
 }
 
 // CheckJournal returns corruption if the directory of a journal that was opened before is missing or empty.
-func CheckJournal(fs vfs.FS, dir string) error {
-	names, err := fs.List(dir)
+func (m Member) CheckJournal() error {
+	names, err := m.FS.List(m.Journal)
 	if len(names) > 0 || err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return err
 	}
-	return &corrupt.Error{File: dir, What: "journal", Want: "the files that this member has opened before", Got: "none"}
+	return &corrupt.Error{File: m.Journal, What: "journal", Want: "the files that this member has opened before", Got: "none"}
 }

@@ -136,7 +136,7 @@ func (d *Dir) Load() error {
 }
 
 func (d *Dir) openedMember() opened.Member {
-	return opened.Member{FS: d.FS, Dir: d.Path, Identity: d.Identity, ID: d.Member.ID, DataDir: d.Member.DataDir}
+	return opened.Member{FS: d.FS, Dir: d.Path, Identity: d.Identity, ID: d.Member.ID, DataDir: d.Member.DataDir, Journal: d.JournalPath()}
 }
 
 // CheckJournal returns corruption if the member has opened its journal before, and that is gone.
@@ -144,16 +144,15 @@ func (d *Dir) CheckJournal() error {
 	if !d.Opened {
 		return nil
 	}
-	return opened.CheckJournal(d.FS, d.JournalPath())
+	return d.openedMember().CheckJournal()
 }
 
 // RecordOpened records that the member has opened its journal.
-func (d *Dir) RecordOpened() error {
-	if d.Opened {
-		return nil
+func (d *Dir) RecordOpened() (err error) {
+	if !d.Opened {
+		d.Opened, err = d.openedMember().Record()
 	}
-	d.Opened = true
-	return d.openedMember().Record()
+	return err
 }
 
 func (d *Dir) forgetOpened() error {
