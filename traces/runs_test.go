@@ -63,7 +63,7 @@ var judged = []run.Settings{
 
 // In this run a new member with an empty journal crashes during a cleanup that its inherited log causes.
 var joinerResumesCleanup = run.Settings{
-	Variant: "in-place", Seed: 880071, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Clients: 3, Ops: 500, Faults: "dense", CompactOps: 4,
+	Variant: "in-place", Seed: 880004, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Clients: 3, Ops: 500, Faults: "dense", CompactOps: 4,
 	Tune: "fsync-ms=20,election-ticks=15,segment-bytes=128,bookmark-slack=1,keys=20,full-disks=10,producers=30,stray-requests=5," +
 		"topic-commands=1,plane-commands=50,repairs=1",
 }

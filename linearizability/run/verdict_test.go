@@ -26,7 +26,7 @@ func TestViolationOfAnUnlistedPropertyFailsTheRun(t *testing.T) {
 func TestRunWithoutAReplyIsNoPass(t *testing.T) {
 	// The only replica stops before any request can have an effect.
 	require.True(t, mustRun(t, Settings{
-		Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
+		Seed: 7823, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
 		Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
 	}).Unanswered())
 

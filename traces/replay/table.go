@@ -98,16 +98,16 @@ var orderedRows = []Row{
 	{observe.Reclaim, "run reclaim steps until a directory is removed", "impl/storage/engine/tagged: Reclaim", "One step per file and one for the directory. Files that the specification does not model are removed on the way.", takeReclaimDirectory},
 	{observe.ProcessCrash, "crash the process", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrash},
 	{observe.PowerLoss, "power loss that keeps the first `s` batches and `b` bookmarks of the live directory, marker `m`, and all directory removals except those in `back`", "impl/vfs/crashfs: PowerLossKeeping", "The journal and old directories survive intact.", takePowerLossOrdered},
-	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "Only group models confirm leadership.", takeAnswer},
+	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: reads.advance", "Only group models confirm leadership.", takeAnswer},
 	{behaviours.CommitElsewhere, "none", "impl/replica: consensusStage", "The op is replicated when the replica applies it.", takeCommitElsewhere},
 	{observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "Each op has its own journal file, so a new term begins first to roll the last one. The data directory from before an install is not compacted.", takeCompact},
-	{observe.StageManifest, "offer a snapshot at op `n`", "impl/replica: offered, beginPull", "The snapshot comes from a second replica that has applied all ops up to `n`.", takeStageManifest},
+	{observe.StageManifest, "offer a snapshot at op `n`", "impl/replica: download.request, beginPull", "The snapshot comes from a second replica that has applied all ops up to `n`.", takeStageManifest},
 	{observe.RefuseTransfer, "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
 	{behaviours.StageChunk, "deliver the requested chunk", "impl/transfer: Pull.Take", "After a boot the offer is repeated first. The same step fsyncs the last chunk; a crash in the next action sees the disk before that fsync.", takeStageChunk},
 	{behaviours.SyncPiece, "none", "impl/storage/segment: Intake.sync", "Happens with the last chunk, or with the repeated offer after a boot.", takeSyncPiece},
 	{observe.StageState, "run staging steps", "impl/storage/engine/tagged: imported", "", takeStageState},
 	{observe.CommitInstall, "run staging steps and install", "impl/replica: install", "The same step reboots the replica; a power loss in the next action sees the disk before that boot.", takeCommitInstall},
-	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "The replica itself drops a transfer that the log has overtaken.", takeDropTransfer},
+	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: download.failed, removeOldDirStep", "The replica itself drops a transfer that the log has overtaken.", takeDropTransfer},
 }
 
 // inPlaceRows are the rows of ordered, except for those that differ in place. Reclaim is never enabled.
@@ -135,19 +135,19 @@ var advanceRows = []Row{
 	{observe.Materialize, "replicate op `n` if the journal lacks it, commit it, apply one op", "impl/replica: apply, materialize", "Includes the journal write, its fsync and the commit. Each segment file holds one batch.", takeMaterialize},
 	{observe.Checkpoint, "run checkpoint steps", "impl/storage/engine/tagged: Task.record", "The fsyncs before the checkpoint record are separate steps.", takeCheckpoint},
 	{observe.Reclaim, "run reclaim steps until a segment is removed", "impl/storage/engine/tagged: Reclaim", "", takeReclaimSegment},
-	{behaviours.ListOffsets, "ask for the earliest and the latest offset", "impl/replica: advanceRead", "Like Answer in ordered.", takeListOffsets},
-	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "Defined in SIMAdvance, from the contract.", takeAnswer},
+	{behaviours.ListOffsets, "ask for the earliest and the latest offset", "impl/replica: reads.advance", "Like Answer in ordered.", takeListOffsets},
+	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: reads.advance", "Defined in SIMAdvance, from the contract.", takeAnswer},
 	{observe.ProcessCrash, "crash the process", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrash},
 	{observe.PowerLoss, "power loss that keeps the first `s` batches and `b` bookmarks, and all segment removals except those in `back`", "impl/vfs/crashfs: PowerLossKeeping", "The journal survives intact.", takePowerLossAdvance},
 	{behaviours.CommitElsewhere, "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
 	{observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "", takeCompact},
-	{observe.StageManifest, "offer a snapshot at op `n`", "impl/replica: offered, beginPull", "", takeStageManifest},
+	{observe.StageManifest, "offer a snapshot at op `n`", "impl/replica: download.request, beginPull", "", takeStageManifest},
 	{observe.RefuseTransfer, "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
 	{behaviours.StageChunk, "deliver the requested chunk", "impl/transfer: Pull.Take", "Each chunk is a file that the same step fsyncs; a crash in the next action sees the disk before that fsync.", takeStageChunk},
 	{behaviours.SyncPiece, "none", "impl/storage/segment: Intake.sync", "", takeSyncPiece},
 	{observe.StageState, "run staging steps", "impl/storage/engine/tagged: imported", "", takeStageState},
 	{observe.CommitInstall, "run staging steps and install", "impl/replica: install", "", takeCommitInstall},
-	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "", takeDropTransfer},
+	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: download.failed, removeOldDirStep", "", takeDropTransfer},
 }
 
 var resetRows = []Row{
@@ -170,16 +170,16 @@ var resetRows = []Row{
 	{observe.RetryPurge, "none", "impl/replica: purgeStep", "Happens in the next step. In counterexamples only.", takeNothing},
 	{observe.Hold, "tick until the replica leads, then submit `o`", "impl/replica: hold", "In counterexamples only.", takeHold},
 	{observe.Release, "none", "impl/replica: release", "Happens in the last purge step. In counterexamples only.", takeNothing},
-	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "Defined in SIMResetRecord, from the contract.", takeAnswer},
+	{observe.Answer, "run read `q` without confirming leadership", "impl/replica: reads.advance", "Defined in SIMResetRecord, from the contract.", takeAnswer},
 	{behaviours.CommitElsewhere, "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
 	{observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "", takeCompact},
-	{observe.StageManifest, "offer snapshot `x`", "impl/replica: offered, beginPull", "The snapshot comes from a second replica that purged when its journal ended at the floor, then applied all ops up to the offered one.", takeStageManifest},
+	{observe.StageManifest, "offer snapshot `x`", "impl/replica: download.request, beginPull", "The snapshot comes from a second replica that purged when its journal ended at the floor, then applied all ops up to the offered one.", takeStageManifest},
 	{observe.RefuseTransfer, "offer snapshot `x`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
 	{behaviours.StageChunk, "deliver the requested chunk", "impl/transfer: Pull.Take", "", takeStageChunk},
 	{behaviours.SyncPiece, "none", "impl/storage/segment: Intake.sync", "", takeSyncPiece},
 	{observe.StageState, "run staging steps", "impl/storage/engine/flat: imported", "", takeStageState},
 	{observe.CommitInstall, "run staging steps and install", "impl/replica: install", "", takeCommitInstall},
-	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "", takeDropTransfer},
+	{observe.DropTransfer, "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: download.failed, removeOldDirStep", "", takeDropTransfer},
 	{observe.ProcessCrash, "crash the process; during a boot, on the copy of the disk", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrashReset},
 	{observe.BeginSequence, "power loss that keeps nothing unsynced; boot until op numbers have restarted", "impl/replica: restartOpNumbers", "Requires the replicated policy for messages and bookmarks. In counterexamples only.", takeBeginSequence},
 	{behaviours.Recreate, "crash the process; create the next incarnation's directory and leave the old one", "impl/replica: Format", "In counterexamples only.", takeRecreate},
@@ -195,11 +195,11 @@ var logGroupRows = []GroupRow{
 	groupRow(observe.Materialize, "commit op `n` on replica `r`, apply one op", "impl/replica: apply, materialize", "", takeGroupMaterialize),
 	groupRow(observe.PurgeComplete, "as Materialize, then run the whole purge", "impl/storage/engine/tagged: Task", "", takeGroupPurge),
 	groupRow(observe.PurgeDuplicate, "as Materialize", "impl/replica: applyPurge", "", takeGroupMaterialize),
-	groupRow(observe.Answer, "run read `q` without confirming leadership", "impl/replica: advanceRead", "", takeGroupAnswer),
+	groupRow(observe.Answer, "run read `q` without confirming leadership", "impl/replica: reads.advance", "", takeGroupAnswer),
 	groupRow(observe.ProcessCrash, "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeGroupCrash),
 	groupRow(observe.PowerLoss, "power loss that keeps nothing unsynced", "impl/vfs/crashfs: PowerLossKeeping", "Of an unsynced journal, the prefix that the model chose survives.", takeGroupPowerLoss),
 	groupRow(observe.Boot, "open replica `r` on its disk", "impl/replica: Open", "It starts from its last checkpoint: the boundary, unless it took one for a snapshot offer.", takeGroupBoot),
-	groupRow(observe.Rejoin, "none if replica `r` lost power under a replicated policy; otherwise replace its disk", "impl/replica: openNewMember, joinGroup, admitMember", "The replica detects the loss at boot. Three membership ops readmit it: it requests two, and the leader adds the third.", takeRejoin),
+	groupRow(observe.Rejoin, "none if replica `r` lost power under a replicated policy; otherwise replace its disk", "impl/replica: openNewMember, membership.join, membership.admit", "The replica detects the loss at boot. Three membership ops readmit it: it requests two, and the leader adds the third.", takeRejoin),
 	groupRow(observe.NewIncarnation, "boot all stopped replicas, seal them, and let them copy and apply the log that the metadata plane chose", "impl/meta: begin; impl/replica: seal, openCopying", "The implementation has no op for the start of an incarnation. The position up to which a replica claims agreement with the previous incarnation must be committed in the chosen log.", takeNewIncarnation),
 }
 
@@ -212,12 +212,12 @@ var inPlaceGroupRows = append(slices.DeleteFunc(slices.Clone(logGroupRows), func
 var transferGroupRows = []GroupRow{
 	groupRow(observe.OfferTransfer, "checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serveSnapshot", "The specification has one offer for all followers; the implementation has one per follower.", takeOfferTransfer),
 	groupRow(observe.Compact, "run journal compaction steps", "impl/replica: compactStep", "Only the leader compacts, by whole files, so the active file may still hold op `n`. The driver never replicates an op that the specification has compacted.", takeGroupCompact),
-	groupRow(observe.StageManifest, "announce the snapshot to replica `r`, deliver its request and the offer", "impl/replica: offered, beginPull", "The driver sends the raft snapshot message itself, for an op beyond the log of `r`.", takeGroupManifest),
-	groupRow(observe.RefuseTransfer, "as StageManifest, or deliver an offer that replica `s` made in an earlier incarnation", "impl/transfer: Own.Fresh; impl/replica: checkFresh, otherIncarnation", "", takeGroupRefuse),
+	groupRow(observe.StageManifest, "announce the snapshot to replica `r`, deliver its request and the offer", "impl/replica: download.request, beginPull", "The driver sends the raft snapshot message itself, for an op beyond the log of `r`.", takeGroupManifest),
+	groupRow(observe.RefuseTransfer, "as StageManifest, or deliver an offer that replica `s` made in an earlier incarnation", "impl/transfer: Own.Fresh; impl/replica: checkFresh, download.refuseForeign", "", takeGroupRefuse),
 	groupRow(behaviours.StageChunk, "deliver the requests of replica `r` and the leader's chunks: first all batches but the last, then the last", "impl/transfer: Pull.Take; impl/replica: sendChunk", "Everything except messages travels in the offer. After a boot or a leader change the offer is repeated first.", takeGroupChunk),
 	groupRow(observe.CommitInstall, "run staging steps, install, and notify the leader", "impl/replica: install", "Includes all durable steps and the reboot.", takeGroupInstall),
-	groupRow(observe.DropTransfer, "fail the transfer's next disk call or, if replica `r` caught up from the log, run a staging step or tick; remove the staged snapshot", "impl/replica: fetchFailed, tickFetch, removeOldDirStep", "", takeGroupDropTransfer),
-	groupRow(behaviours.DropOffer, "tick until the offer expires", "impl/transfer: Sender.Tick; impl/replica: withdrawOffers", "A former leader dropped its offer when it stepped down.", takeDropOffer),
+	groupRow(observe.DropTransfer, "fail the transfer's next disk call or, if replica `r` caught up from the log, run a staging step or tick; remove the staged snapshot", "impl/replica: download.failed, download.tick, removeOldDirStep", "", takeGroupDropTransfer),
+	groupRow(behaviours.DropOffer, "tick until the offer expires", "impl/transfer: Sender.Tick; impl/replica: offers.withdraw", "A former leader dropped its offer when it stepped down.", takeDropOffer),
 }
 
 var resetGroupRows = []GroupRow{
@@ -228,7 +228,7 @@ var resetGroupRows = []GroupRow{
 	groupRow(behaviours.RequestPurge, "none", "impl/meta", "No replica learns the intent before its PurgeLocally.", func(*group, *groupAct) error { return nil }),
 	groupRow(behaviours.Apply, "commit the op on replica `r`, apply one op", "impl/replica: apply, applyFiltered", "", takeApply),
 	groupRow(behaviours.PurgeLocally, "deliver the intent to replica `r`, run the whole purge", "impl/storage/engine/flat: wipe", "", takePurgeLocally),
-	groupRow(observe.Answer, "poll from the bookmark without confirming leadership", "impl/replica: advanceRead", "", takeResetAnswer),
+	groupRow(observe.Answer, "poll from the bookmark without confirming leadership", "impl/replica: reads.advance", "", takeResetAnswer),
 	groupRow(observe.BecomeLeader, "elect replica `r`", "impl/consensus: Tick; impl/replica: followRole", "", func(g *group, a *groupAct) error { return g.elect(a.Replica) }),
 	groupRow(observe.ProcessCrash, "crash the processes of the replicas in `s`", "impl/vfs/crashfs: ProcessCrash", "", takeResetCrash),
 	groupRow(observe.PowerLoss, "power loss that keeps nothing unsynced", "impl/vfs/crashfs: PowerLossKeeping", "Changes to a staged snapshot, including its removal, all survive.", takeResetPowerLoss),
@@ -237,7 +237,7 @@ var resetGroupRows = []GroupRow{
 
 var transferResetRows = []GroupRow{
 	groupRow(observe.OfferTransfer, "release the previous offer; checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serveSnapshot", "", takeResetOffer),
-	groupRow(observe.StageManifest, "announce the snapshot to replica `r`, deliver its request, the offer and all chunks", "impl/replica: offered, beginPull, sendChunk", "The log still has every offered op, so the driver sends the raft snapshot message itself.", takeResetManifest),
+	groupRow(observe.StageManifest, "announce the snapshot to replica `r`, deliver its request, the offer and all chunks", "impl/replica: download.request, beginPull, sendChunk", "The log still has every offered op, so the driver sends the raft snapshot message itself.", takeResetManifest),
 	groupRow(observe.CommitInstall, "run staging steps, install, and notify the leader", "impl/replica: install", "", takeGroupInstall),
 	groupRow(observe.DropTransfer, "run staging steps; remove the staged snapshot", "impl/replica: checkFresh, removeOldDirStep", "The receiver has a newer generation and notices just before the install.", takeResetDropTransfer),
 }
@@ -251,7 +251,7 @@ var agreedRows = []GroupRow{
 	groupRow(behaviours.ReplaceDisk, "replace the disk of replica `r` and open it", "impl/replica: Open, openNewMember", "", takeReplaceDisk),
 	groupRow(behaviours.Stop, "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeStop),
 	groupRow(behaviours.Return, "open replica `r` on its disk", "impl/replica: Open", "", takeReturn),
-	groupRow(observe.Rejoin, "deliver all messages and tick, without elections, until replica `r` is a voter", "impl/replica: joinGroup, admitMember", "AgreedLog does not model the three membership ops that readmit it.", takeAdmission),
+	groupRow(observe.Rejoin, "deliver all messages and tick, without elections, until replica `r` is a voter", "impl/replica: membership.join, membership.admit", "AgreedLog does not model the three membership ops that readmit it.", takeAdmission),
 	groupRow(behaviours.Elect, "elect replica `r` with the votes of `by`", "impl/consensus: Tick; impl/replica: followRole", "The previous leader steps down.", takeElect),
 	groupRow(observe.NewIncarnation, "seal all replicas and let them copy the log that the metadata plane chose", "impl/meta: begin; impl/replica: seal, openCopying", "In counterexamples the replicas in `without` stay down; at the next NewIncarnation they report their logs and follow the plane's new choice.", takeNewIncarnation),
 }
