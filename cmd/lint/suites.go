@@ -33,10 +33,8 @@ func checkSuites(m *module, p *listed) ([]finding, error) {
 			}
 		}
 		ast.Inspect(file, func(n ast.Node) bool {
-			if call, ok := n.(*ast.CallExpr); ok {
-				if f, ok := call.Fun.(*ast.SelectorExpr); ok && selectsTests(f) {
-					found = append(found, m.at(f.Pos(), "suite", "%s can leave a test out of every suite; use %s", f.Sel.Name, suitePackage))
-				}
+			if f := selectsTests(n); f != nil {
+				found = append(found, m.at(f.Pos(), "suite", "%s can leave a test out of every suite; use %s", f.Sel.Name, suitePackage))
 			}
 			return true
 		})
@@ -47,9 +45,20 @@ func checkSuites(m *module, p *listed) ([]finding, error) {
 // platformTags lists the build constraints that only choose a platform.
 var platformTags = []string{"linux", "!linux", "unix"}
 
-func selectsTests(f *ast.SelectorExpr) bool {
-	if pkg, ok := f.X.(*ast.Ident); ok && pkg.Name == "testing" {
-		return f.Sel.Name == "Short"
+// selectsTests returns the function if n is testing.Short, or a statement that skips a test. A call of Skip whose
+// result is used belongs to another type.
+func selectsTests(n ast.Node) *ast.SelectorExpr {
+	switch n := n.(type) {
+	case *ast.SelectorExpr:
+		if pkg, ok := n.X.(*ast.Ident); ok && pkg.Name == "testing" && n.Sel.Name == "Short" {
+			return n
+		}
+	case *ast.ExprStmt:
+		if call, ok := n.X.(*ast.CallExpr); ok {
+			if f, ok := call.Fun.(*ast.SelectorExpr); ok && slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, f.Sel.Name) {
+				return f
+			}
+		}
 	}
-	return slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, f.Sel.Name)
+	return nil
 }
