@@ -19,9 +19,12 @@ func Matches(filter, subject string) bool {
 // Matcher returns a function that tests subjects against one NATS filter, as Matches does. Most
 // filters have no wildcard.
 func Matcher(filter string) func(subject string) bool {
-	literal := filter != "" && !strings.ContainsAny(filter, "*>")
+	literal := IsLiteral(filter)
 	return func(subject string) bool { return subject == filter || !literal && Matches(filter, subject) }
 }
+
+// IsLiteral reports whether a filter matches only the subject that equals it.
+func IsLiteral(filter string) bool { return filter != "" && !strings.ContainsAny(filter, "*>") }
 
 // SelectsAll reports whether a filter matches every subject.
 func SelectsAll(filter string) bool { return filter == "" || filter == ">" }

@@ -32,6 +32,12 @@ func (p *History) indexSubjects() {
 	for _, m := range p.ByPosition {
 		s := p.subjects[m.Subject]
 		p.subjects[m.Subject] = subjectIndex{append(s.placed, m), nil}
+		if m.AppendedBy != NoOp {
+			m.sentFrom = p.Ops[m.AppendedBy].Call
+		}
+		for n := len(s.placed) - 1; n >= 0 && s.placed[n].sentFrom > m.sentFrom; n-- {
+			s.placed[n].sentFrom = m.sentFrom
+		}
 	}
 	for _, m := range p.Messages {
 		if s := p.subjects[m.Subject]; m.At == offsets.Unknown && m.AppendedBy != NoOp {
@@ -86,6 +92,7 @@ func (p *History) MayBeSuperseded(m *Message, time int64) bool {
 		return false
 	}
 	placed, _ := p.Successors(m.Subject, m.At)
+	placed = placed[:sort.Search(len(placed), func(n int) bool { return placed[n].sentFrom > time })]
 	newer := 0
 	for _, others := range [][]*Message{placed, p.subjects[m.Subject].unplaced} {
 		for _, other := range others {

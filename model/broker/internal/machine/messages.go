@@ -40,6 +40,8 @@ type Message struct {
 	Stored, Needed int64
 	// Previous and next are its neighbours in the reply to a poll of a log.
 	Previous, Next *Message
+	// sentFrom is the first call of its append, and of those of its subject at higher positions. Only indexSubjects sets it.
+	sentFrom int64
 }
 
 func (m *Message) String() string { return operation.Printable(m.Payload) }

@@ -44,7 +44,7 @@ func (x *streamStep) backlog() bool {
 	confirmed := func(i int32) bool { return request.Granted(&m.Ops[i]) && m.Ops[i].Return < x.Call && !m.Redelivery }
 	anyAcked := slices.ContainsFunc(m.acks[delivery{x.Ask.Key, nil}], sent)
 	least, most := int64(0), max(x.oldEnd-max(x.oldStart, from), 0)
-	for _, e := range x.live[machine.Seek(x.live, from):] {
+	for e := range x.live.from(from) {
 		acks := m.acks[delivery{x.Ask.Key, e.Message}]
 		if !slices.ContainsFunc(acks, confirmed) {
 			most++

@@ -1,8 +1,6 @@
 package stream
 
 import (
-	"math"
-
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
@@ -49,8 +47,8 @@ func (x *streamStep) count() bool {
 // counts checks that the reply counts the stored messages from some position between lowest and highest on.
 // Messages from before the recording may add to the number, and those that may have expired need not.
 func (x *streamStep) counts(lowest, highest int64, what string) bool {
-	most := int64(len(x.selectLive(lowest, offsets.Infinite, x.Ask.Subject, math.MaxInt))) + max(x.oldEnd-max(x.oldStart, lowest), 0)
-	least := int64(len(x.selectLive(max(highest, x.expirable, x.aged), offsets.Infinite, x.Ask.Subject, math.MaxInt)))
+	most := int64(x.live.count(lowest, x.Ask.Subject)) + max(x.oldEnd-max(x.oldStart, lowest), 0)
+	least := int64(x.live.count(max(highest, x.expirable, x.aged), x.Ask.Subject))
 	return x.CountIn(offsets.Span{Lo: least, Hi: most}, what, machine.By(x.latestPurge(), x.endBy, x.cursor.by))
 }
 

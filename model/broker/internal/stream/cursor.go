@@ -223,8 +223,8 @@ func (x *streamStep) acknowledgeThrough() {
 		x.advance(min(offsets.Of(x.Ask.At)+1, x.end))
 		return
 	}
-	if x.variants = len(x.live) + 1; x.Variant > 0 {
-		x.advance(x.live[x.Variant-1].Offset + 1)
+	if x.variants = x.live.len() + 1; x.Variant > 0 {
+		x.advance(x.live.at(x.Variant-1).Offset + 1)
 	}
 }
 

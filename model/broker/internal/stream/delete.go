@@ -1,8 +1,6 @@
 package stream
 
 import (
-	"slices"
-
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
@@ -32,9 +30,8 @@ func (x *streamStep) deleteMessage() bool {
 	case request.Refused(x.Op):
 		return x.noneIn(at, at+1, "")
 	case len(stored) > 0:
-		i := machine.Seek(x.live, at)
 		x.forget(stored[0])
-		x.live = slices.Concat(x.live[:i], x.live[i+1:])
+		x.live = x.live.without(stored[0])
 		x.purges = &removal{op: x.Index, from: at, below: at + 1, end: x.end, earlier: x.purges}
 	case !request.Answered(x.Op) || x.oldStart <= at && at < x.oldEnd:
 	case placed && at < x.end:

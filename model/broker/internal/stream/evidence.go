@@ -12,7 +12,7 @@ import (
 // Contents implements machine.Model.
 func (m *Model) Contents(from search.State) (stored []machine.Entry, end int64) {
 	s := from.(*streamState)
-	return s.live, s.end
+	return s.live.all(), s.end
 }
 
 // InitialEnd implements machine.Model.

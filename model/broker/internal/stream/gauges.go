@@ -24,7 +24,7 @@ func (x *streamStep) gauges() bool {
 	if x.oldStart < x.oldEnd {
 		return true
 	}
-	stored := x.live[len(x.live)-int(*x.Answer.Count):] // the others have expired
+	stored := x.live.all()[x.live.len()-int(*x.Answer.Count):] // the others have expired
 	bytes, subjects := int64(0), map[string]bool{}
 	for _, e := range stored {
 		bytes, subjects[e.Subject] = bytes+e.Size, true

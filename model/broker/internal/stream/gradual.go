@@ -32,10 +32,10 @@ func (m *Model) addGradualPurge(s search.Step) {
 
 // newest returns the position of the oldest of the n newest messages, or 0 if there are fewer.
 func (s *streamState) newest(n int) int64 {
-	if n > len(s.live) {
+	if n > s.live.len() {
 		return 0
 	}
-	return s.live[len(s.live)-n].Offset
+	return s.live.at(s.live.len() - n).Offset
 }
 
 func (x *streamStep) gradualPurge() {
@@ -66,7 +66,7 @@ func (x *streamStep) endGradualPurge() {
 	below := x.newest(request.Keep(x.Op))
 	x.trimming.running--
 	if x.trimming.running == 0 {
-		further := x.selectLive(below, x.trimming.below, "", len(x.live))
+		further := x.selectLive(below, x.trimming.below, "", x.live.len())
 		if x.variants, x.trimming = len(further)+1, (trimming{}); x.Variant > 0 {
 			below = further[x.Variant-1].Offset + 1
 		}

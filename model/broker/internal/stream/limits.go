@@ -2,6 +2,7 @@ package stream
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sort"
 
@@ -39,7 +40,7 @@ func (x *streamStep) excess(superseded []machine.Entry) (below int64, rest machi
 	for _, e := range superseded {
 		rest = rest.Minus(machine.VolumeOf(e.Message))
 	}
-	for _, e := range x.live[machine.Seek(x.live, x.measured):] {
+	for e := range x.live.from(x.measured) {
 		if n := len(superseded) - 1; n >= 0 && superseded[n] == e {
 			superseded = superseded[:n]
 			continue
@@ -79,23 +80,23 @@ func (x *streamStep) enforceLimits() {
 }
 
 // tracksSubjects reports whether each append enforces a limit per subject, and each subject loses its oldest messages first.
-func (m *Model) tracksSubjects() bool { return m.Compacts() && m.onlyPurges && !m.LateLimits }
+func (m *Model) tracksSubjects() bool { return m.Compacts() && m.oldestFirst && !m.LateLimits }
 
 // superseded lists, newest first, the entries that exceed the limit on messages per subject. With tracksSubjects, it
 // visits only the stored messages of the subjects with a new one.
 func (x *streamStep) superseded() (out []machine.Entry) {
 	if !x.model.tracksSubjects() {
-		return x.model.Superseded(x.live)
+		return x.model.Superseded(x.live.all())
 	}
 	visited := map[string]bool{"": true}
-	for _, fresh := range x.live[machine.Seek(x.live, x.compacted):] {
+	for fresh := range x.live.from(x.compacted) {
 		if visited[fresh.Subject] {
 			continue
 		}
 		visited[fresh.Subject] = true
 		placed, all := x.model.OfSubject(fresh.Subject)
 		if !all {
-			return x.model.Superseded(x.live)
+			return x.model.Superseded(x.live.all())
 		}
 		appended := sort.Search(len(placed), func(n int) bool { return placed[n].At >= x.end })
 		for n := appended - x.model.Limits.PerSubject - 1; n >= 0; n-- {
@@ -109,6 +110,25 @@ func (x *streamStep) superseded() (out []machine.Entry) {
 	return out
 }
 
+// selectBelow lists the stored messages below a position whose subjects match filter. In a compacted stream, it visits
+// only those of a filter's single subject.
+func (x *streamStep) selectBelow(below int64, filter string) (out []machine.Entry) {
+	placed, all := x.model.OfSubject(filter)
+	if len(placed) == 0 || !all || !x.model.oldestFirst || !broker.IsLiteral(filter) {
+		return x.selectLive(0, below, filter, math.MaxInt)
+	}
+	older := sort.Search(len(placed), func(n int) bool { return placed[n].At >= min(below, x.end) })
+	for _, m := range slices.Backward(placed[:older]) {
+		if _, live := x.live.find(m); live {
+			out = append(out, machine.Entry{Offset: m.At, Message: m})
+		} else if m.AppendedBy != machine.NoOp {
+			break
+		}
+	}
+	slices.Reverse(out)
+	return out
+}
+
 // isSuperseded reports whether enough newer messages of its subject are stored for compaction to remove e.
 func (x *streamStep) isSuperseded(e machine.Entry) bool {
 	needed := x.model.Limits.PerSubject
@@ -117,7 +137,7 @@ func (x *streamStep) isSuperseded(e machine.Entry) bool {
 	}
 	placed, incomplete := x.model.Successors(e.Subject, e.Offset)
 	if incomplete {
-		return slices.Contains(x.model.Superseded(x.live), e)
+		return slices.Contains(x.model.Superseded(x.live.all()), e)
 	}
 	for n := 0; n < len(placed) && placed[n].At < x.end && needed > 0; n++ {
 		if _, live := x.find(placed[n]); live {

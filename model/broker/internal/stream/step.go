@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"math"
 	"slices"
 
 	"purgelab/model/broker"
@@ -135,7 +134,7 @@ func (x *streamStep) append() bool {
 		if m.At == offsets.Unknown && len(x.model.vacant) > 0 {
 			e.Offset = x.unrecordedOffset()
 		}
-		x.live, x.content, x.end = machine.Extend(x.live, e), x.content+e.Hash(), e.Offset+1
+		x.live, x.content, x.end = x.live.with(e), x.content+e.Hash(), e.Offset+1
 		x.volume = x.volume.Plus(machine.VolumeOf(m))
 	}
 	x.endBy = x.Index
@@ -277,20 +276,17 @@ func (x *streamStep) expire(through machine.Entry) {
 
 // remove removes the messages below a position whose subjects match filter.
 func (x *streamStep) remove(below int64, filter string) {
-	n, removed, selects := machine.Seek(x.live, below), 0, broker.Matcher(filter)
-	for _, e := range x.live[:n] {
-		if selects(e.Subject) {
-			x.forget(e)
-			removed++
-		}
-	}
-	if removed == n {
-		x.live = x.live[n:]
-	} else if removed > 0 {
-		x.live = slices.DeleteFunc(slices.Clone(x.live), func(e machine.Entry) bool { return e.Offset < below && selects(e.Subject) })
-	}
 	if broker.SelectsAll(filter) {
-		x.oldStart = max(x.oldStart, min(below, x.oldEnd))
+		for e := range x.live.between(0, below) {
+			x.forget(e)
+		}
+		x.live, x.oldStart = x.live.withoutBelow(below), max(x.oldStart, min(below, x.oldEnd))
+	} else {
+		removed := x.selectBelow(below, filter)
+		for _, e := range removed {
+			x.forget(e)
+		}
+		x.live = x.live.without(removed...)
 	}
 	x.purges = &removal{op: x.Index, below: below, end: x.end, filter: filter, earlier: x.purges}
 }
@@ -308,14 +304,7 @@ func (x *streamStep) find(m *machine.Message) (at int64, live bool) {
 	if m.AppendedBy == machine.NoOp {
 		return m.At, m.At >= x.oldStart && m.At < x.oldEnd
 	}
-	i := machine.Seek(x.live, m.At)
-	if m.At == offsets.Unknown {
-		i = slices.IndexFunc(x.live, func(e machine.Entry) bool { return e.Message == m })
-	}
-	if i < 0 || i == len(x.live) || x.live[i].Message != m {
-		return m.At, false
-	}
-	return x.live[i].Offset, true
+	return x.live.find(m)
 }
 
 // readable checks that a poll may return message m, and returns m's position. The message must still
@@ -426,26 +415,26 @@ func (x *streamStep) getsBySequence() bool {
 // sampledEnd returns the position up to which a purge removes messages. The broker reads the
 // stream's end first and removes messages later, so concurrent appends may survive. The checker
 // tries every end that the broker may have read; x.variant is the index of the current guess.
-func (x *streamStep) sampledEnd(candidates []machine.Entry) int64 {
-	first := len(x.live)
-	for first > 0 && x.model.StoredBy(x.live[first-1].Message) >= x.Call {
+func (x *streamStep) sampledEnd(candidates entryList) int64 {
+	first := x.live.len()
+	for first > 0 && x.model.StoredBy(x.live.at(first-1).Message) >= x.Call {
 		first--
 	}
-	if first == len(x.live) {
+	if first == x.live.len() {
 		x.variants = 1
 		return x.end
 	}
-	survivors := candidates[machine.Seek(candidates, x.live[first].Offset):]
-	if x.variants = len(survivors) + 1; x.Variant == 0 || x.Variant > len(survivors) {
+	survivors := candidates.withoutBelow(x.live.at(first).Offset)
+	if x.variants = survivors.len() + 1; x.Variant == 0 || x.Variant > survivors.len() {
 		return x.end
 	}
-	return survivors[len(survivors)-x.Variant].Offset
+	return survivors.at(survivors.len() - x.Variant).Offset
 }
 
 // purge applies a JetStream purge or a Redis XTRIM. A sequence or keep argument of 0 means unset.
 func (x *streamStep) purge() bool {
 	filter, below := x.Ask.Subject, offsets.Of(x.Ask.At)
-	selected := x.selectLive(0, offsets.Infinite, filter, math.MaxInt)
+	selected := x.live.matching(filter)
 	// old is an upper bound on the number of purged messages that predate the recording.
 	old := x.oldEnd - x.oldStart
 	switch n := request.Keep(x.Op); {
@@ -455,18 +444,18 @@ func (x *streamStep) purge() bool {
 		below = x.end
 	case n == 0:
 		below = x.sampledEnd(selected)
-	case n <= len(selected):
-		below = selected[len(selected)-n].Offset
+	case n <= selected.len():
+		below = selected.at(selected.len() - n).Offset
 	default:
 		below = 0
 	}
-	removed := machine.Seek(selected, below)
+	removed := selected.countBelow(below)
 	if count := x.Answer.Count; count != nil {
 		switch surplus := removed - int(*count); {
-		case surplus > 0 && x.mayExpire(selected[surplus-1]):
-			x.expire(selected[surplus-1])
+		case surplus > 0 && x.mayExpire(selected.at(surplus-1)):
+			x.expire(selected.at(surplus - 1))
 		case surplus > 0 || int64(-surplus) > old:
-			return x.wrongCount(selected[:removed], old)
+			return x.wrongCount(selected.all()[:removed], old)
 		}
 	}
 	x.remove(min(below, x.end), filter)

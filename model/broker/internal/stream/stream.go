@@ -3,10 +3,8 @@ package stream
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
-	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
@@ -27,6 +25,9 @@ type Model struct {
 	nakked map[delivery][]int32
 	// acks lists the acks of each delivery, or is nil; see findAcks. A nil message stands for any.
 	acks map[delivery][]int32
+	// ackIndexes has an index for each consumer, and byPosition all messages, those without a position first; only if tracksAcks.
+	ackIndexes map[string]*ackIndex
+	byPosition []*machine.Message
 	// truncations is empty unless the broker is Pulsar.
 	truncations machine.Activity
 	purgeOrder  purgeOrder
@@ -36,8 +37,10 @@ type Model struct {
 	repositions map[string]machine.Activity
 	// onlyPurges is set if no other request removes messages.
 	onlyPurges bool
-	gradual    bool // some purge is gradual
-	ordered    bool // see timesRise
+	// oldestFirst is set if each subject loses its oldest messages first.
+	oldestFirst bool
+	gradual     bool // some purge is gradual
+	ordered     bool // see timesRise
 }
 
 type delivery struct {
@@ -48,7 +51,7 @@ type delivery struct {
 // streamState is the state of the stream model between two operations.
 type streamState struct {
 	bounds
-	live    []machine.Entry
+	live    entryList
 	cursors []cursor // by key
 	endBy   int32
 	purges  *removal
@@ -87,8 +90,8 @@ func (s *streamState) start() int64 {
 	switch {
 	case s.oldStart < s.oldEnd:
 		return s.oldStart
-	case len(s.live) > 0:
-		return s.live[0].Offset
+	case len(s.live.slots) > 0:
+		return s.live.slots[0].Offset
 	}
 	return s.end
 }
@@ -96,22 +99,7 @@ func (s *streamState) start() int64 {
 // selectLive lists at most n stored messages between the positions from and to whose subjects match
 // filter.
 func (s *streamState) selectLive(from, to int64, filter string, n int) []machine.Entry {
-	first := machine.Seek(s.live, from)
-	entries := s.live[first:max(first, machine.Seek(s.live, to))]
-	if broker.SelectsAll(filter) {
-		return entries[:min(n, len(entries))]
-	}
-	var out []machine.Entry
-	selects := broker.Matcher(filter)
-	for i := 0; i < len(entries) && len(out) < n; i++ {
-		if selects(entries[i].Subject) {
-			if out == nil {
-				out = make([]machine.Entry, 0, min(n, len(entries)-i))
-			}
-			out = append(out, entries[i])
-		}
-	}
-	return out
+	return s.live.first(n, from, to, filter)
 }
 
 func (s *streamState) Hash(key search.Key) uint64 {
@@ -125,14 +113,14 @@ func (s *streamState) Hash(key search.Key) uint64 {
 
 const entryBytes = 24
 
-func (s *streamState) Bytes() int { return len(s.live) * entryBytes }
+func (s *streamState) Bytes() int { return s.live.len() * entryBytes }
 
 func (s *streamState) Clock() search.Clock {
 	return search.Clock{machine.EndClock: s.end, machine.StartClock: s.start(), machine.TimeClock: s.time}
 }
 
 func (s *streamState) String() string {
-	return fmt.Sprintf("%d messages: %s", len(s.live), operation.DescribeList(len(s.live), func(k int) string { return s.live[k].Message.String() }))
+	return fmt.Sprintf("%d messages: %s", s.live.len(), operation.DescribeList(s.live.len(), func(k int) string { return s.live.at(k).Message.String() }))
 }
 
 // New returns the model of a stream for a history. It may add violations that need no search.
@@ -161,6 +149,10 @@ func New(p *machine.History) *Model {
 		}
 	}
 	m.onlyPurges, m.gradual = !p.Any(removesOutOfOrder), p.Any(isGradual)
+	m.oldestFirst = !p.Any((*operation.Op).DeletesMessage)
+	if m.tracksAcks() {
+		m.indexAcks()
+	}
 	if p.Opaque {
 		m.prepareOpaque()
 	}
@@ -217,7 +209,7 @@ func (m *Model) CanWait(from search.State, optional, required int32) bool {
 	case o.Answer.Count == nil:
 		return false
 	}
-	return len(s.selectLive(0, offsets.Infinite, o.Ask.Subject, math.MaxInt)) >= int(*o.Answer.Count)+request.Keep(o)
+	return s.live.count(0, o.Ask.Subject) >= int(*o.Answer.Count)+request.Keep(o)
 }
 
 // neededEnd returns the range of stream end positions that is consistent with the reply to operation

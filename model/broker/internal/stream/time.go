@@ -32,7 +32,7 @@ func (x *streamStep) firstAtTime(at int64) bool {
 		return true
 	}
 	asked, explanation := x.model.AskedTime(x.Op), x.Violation
-	for _, e := range x.live {
+	for e := range x.live.from(0) {
 		switch {
 		case e.Offset > at:
 			return true

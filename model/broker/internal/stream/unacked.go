@@ -18,6 +18,8 @@ type ackState struct {
 	unacked, redelivered, floor offsets.Span
 	// blocking bounds the deliveries that may still fill the window.
 	blocking int64
+	// oldest is a position below which every delivered message is acknowledged.
+	oldest int64
 	// cause is a poll that delivered a message which may be unacknowledged, or NoOp.
 	cause int32
 }
@@ -27,44 +29,65 @@ func (m *Model) tracksAcks() bool {
 	return m.Limits.Unacked > 0 || m.Any(func(o *operation.Op) bool { return o.Ask.Key != "" && len(o.Answer.Gauges) > 0 })
 }
 
-// ackState returns the bounds for the step's consumer. A removed message needs no acknowledgement; see
-// also addOrphans.
-func (x *streamStep) ackState() ackState {
-	m, key := x.model, x.Ask.Key
+// ackState returns the bounds for the step's consumer, or stops once so many deliveries may fill the window. A removed
+// message needs no acknowledgement; see also addOrphan.
+func (x *streamStep) ackState(enough int64) ackState {
+	m := x.model
 	s := ackState{floor: offsets.AtLeast(0), cause: machine.NoOp}
 	if m.Redelivery || m.AlwaysAdvances { // a crash may have restored any earlier state
 		s.unacked, s.redelivered, s.blocking = offsets.AtLeast(0), offsets.AtLeast(0), offsets.Infinite
 		return s
 	}
-	c := m.disturbancesOf(key, x.Op)
-	for _, e := range x.selectLive(0, x.cursor.next, x.Ask.Subject, len(x.live)) {
-		sure, possible, poll := x.deliveriesOf(e.Message, c)
-		sent := func(i int32) bool { return m.Ops[i].Call <= x.Return }
-		acks := m.acks[delivery{key, e.Message}]
-		switch {
-		case possible == 0:
-		case x.isAcked(e.Message, c):
-			if s.unacked.Hi == 0 && c.movedUntil == 0 {
-				s.floor.Lo = e.Offset
-			}
-		default:
-			s.cause = poll
-			s.unacked.Hi++
-			s.redelivered.Hi += min(possible-1, 1)
-			if sure > 0 && !c.unnamedAcks && !x.mayExpire(e) && !slices.ContainsFunc(acks, sent) {
-				s.unacked.Lo++
-				s.redelivered.Lo += min(sure-1, 1)
-				s.floor.Hi = min(s.floor.Hi, e.Offset-1)
+	c := m.ackIndexes[x.Ask.Key].disturbancesOf(x.Op)
+	s.oldest = x.cursor.next
+	newest := int64(offsets.Unknown)
+	for got := range x.mayBeUnacked(c) {
+		sure, possible, poll := x.deliveriesOf(got, c)
+		switch at, live := x.find(got); {
+		case possible == 0 || x.isAcked(got, c):
+		case !live:
+			x.addOrphan(&s, got, poll, c)
+		case got.AppendedBy != machine.NoOp && at < x.cursor.next && broker.Matches(x.Ask.Subject, got.Subject):
+			x.addUnacked(&s, machine.Entry{Offset: at, Message: got}, offsets.Span{Lo: sure, Hi: possible}, c)
+			if at > newest {
+				newest, s.cause = at, poll
 			}
 		}
+		if s.blocking >= enough {
+			break
+		}
 	}
-	s.blocking = s.unacked.Hi
-	x.addOrphans(&s, c)
 	// The history does not show the deliveries before its beginning, nor when each replica expires a message.
 	if x.oldEnd > m.firstPosition() || m.Limits.Aged != nil || m.Retention {
-		s.unacked.Hi, s.redelivered.Hi, s.blocking, s.floor.Lo = offsets.Infinite, offsets.Infinite, offsets.Infinite, 0
+		s.unacked.Hi, s.redelivered.Hi, s.blocking, s.oldest = offsets.Infinite, offsets.Infinite, offsets.Infinite, 0
 	}
 	return s
+}
+
+// addUnacked adds a stored message without a confirmed acknowledgement.
+func (x *streamStep) addUnacked(s *ackState, e machine.Entry, deliveries offsets.Span, c disturbances) {
+	s.unacked.Hi++
+	s.blocking++
+	s.redelivered.Hi += min(deliveries.Hi-1, 1)
+	s.oldest = min(s.oldest, e.Offset)
+	sent := func(i int32) bool { return x.model.Ops[i].Call <= x.Return }
+	if deliveries.Lo > 0 && !c.unnamedAcks && !x.mayExpire(e) && !slices.ContainsFunc(x.model.acks[delivery{x.Ask.Key, e.Message}], sent) {
+		s.unacked.Lo++
+		s.redelivered.Lo += min(deliveries.Lo-1, 1)
+		s.floor.Hi = min(s.floor.Hi, e.Offset-1)
+	}
+}
+
+// lowestFloor returns the position of the newest stored message below ackState.oldest that the consumer has got, or 0.
+func (x *streamStep) lowestFloor(oldest int64) int64 {
+	c := x.model.ackIndexes[x.Ask.Key].disturbancesOf(x.Op)
+	for i := x.live.countBelow(oldest) - 1; i >= 0 && c.movedUntil == 0; i-- {
+		e := x.live.at(i)
+		if _, possible, _ := x.deliveriesOf(e.Message, c); possible > 0 && broker.Matches(x.Ask.Subject, e.Subject) {
+			return e.Offset
+		}
+	}
+	return 0
 }
 
 // isAcked reports whether the broker has confirmed the consumer's acknowledgement of a message.
@@ -75,23 +98,17 @@ func (x *streamStep) isAcked(acked *machine.Message, c disturbances) bool {
 	})
 }
 
-// addOrphans adds the unacknowledged messages that were removed around a fault. A consumer that has no leader
+// addOrphan adds an unacknowledged message if it was removed around a fault. A consumer that has no leader
 // misses the removal, and drops such a message only when it is to be redelivered (getNextMsg).
-func (x *streamStep) addOrphans(s *ackState, c disturbances) {
+func (x *streamStep) addOrphan(s *ackState, removed *machine.Message, latestPoll int32, c disturbances) {
 	m := x.model
-	for _, removed := range m.Messages {
-		if _, live := x.find(removed); live || removed.At >= x.end || x.isAcked(removed, c) {
-			continue
-		}
-		_, possible, latest := x.deliveriesOf(removed, c)
-		faulted := slices.ContainsFunc(removed.Readers, func(i int32) bool { return m.Ops[i].Ask.Key == x.Ask.Key && m.Ops[i].Under().Fault <= x.Return })
-		if possible == 0 || !faulted && !c.blind {
-			continue
-		}
-		s.unacked.Hi, s.redelivered.Hi, s.floor.Lo = s.unacked.Hi+1, s.redelivered.Hi+1, 0
-		if c.blind || m.Limits.AckDeadline == nil || m.Limits.AckDeadline(m.Ops[latest].Return) >= min(x.Under().Settled, x.Call) {
-			s.blocking++
-		}
+	faulted := slices.ContainsFunc(removed.Readers, func(i int32) bool { return m.Ops[i].Ask.Key == x.Ask.Key && m.Ops[i].Under().Fault <= x.Return })
+	if removed.At >= x.end || !faulted && !c.blind {
+		return
+	}
+	s.unacked.Hi, s.redelivered.Hi, s.oldest = s.unacked.Hi+1, s.redelivered.Hi+1, 0
+	if c.blind || m.Limits.AckDeadline == nil || m.Limits.AckDeadline(m.Ops[latestPoll].Return) >= min(x.Under().Settled, x.Call) {
+		s.blocking++
 	}
 }
 
@@ -103,23 +120,6 @@ type disturbances struct {
 	// blind is set if a poll may have got unrecorded messages, and unnamedAcks if a request may have
 	// acknowledged messages that it does not name.
 	blind, unnamedAcks bool
-}
-
-func (m *Model) disturbancesOf(key string, before *operation.Op) (c disturbances) {
-	for i := range int32(len(m.Ops)) {
-		switch o := &m.Ops[i]; {
-		case o.Ask.Key != key || o.Call > before.Return || o.Outcome == operation.NoEffect || request.Refused(o):
-		case o.F == operation.SeekConsumer || o.F == operation.DeleteConsumer:
-			if c.movedUntil = max(c.movedUntil, m.Latest(i)); request.Granted(o) && o.Return < before.Call {
-				c.movedAfter = max(c.movedAfter, o.Call)
-			}
-		case o.F == operation.StoreBookmark, o.F == operation.Settle && m.mayBeStale(i):
-			c.unnamedAcks = true
-		case request.IsBlind(o):
-			c.blind, c.unnamedAcks = true, c.unnamedAcks || o.Ask.AutoCommit
-		}
-	}
-	return c
 }
 
 // deliveriesOf bounds how often the step's consumer has got a message since it was last moved. It also
@@ -145,7 +145,8 @@ func (x *streamStep) consumerGauges() bool {
 	if len(x.Answer.Gauges) == 0 {
 		return true
 	}
-	s := x.ackState()
+	s := x.ackState(offsets.Infinite)
+	s.floor.Lo = x.lowestFloor(s.oldest)
 	causes := machine.By(s.cause, x.cursor.by, x.latestPurge())
 	if at := offsets.Of(x.Answer.Position); at != offsets.Unknown {
 		s.floor.Hi = min(s.floor.Hi, at)
@@ -172,15 +173,15 @@ func deliveryFloor(gauges map[operation.Gauge]int64) offsets.Span {
 
 // windowMayBeFull reports whether the consumer may have as many unacknowledged messages as its limit allows.
 func (x *streamStep) windowMayBeFull() bool {
-	return x.model.Limits.Unacked > 0 && x.ackState().blocking >= x.model.Limits.Unacked
+	return x.model.Limits.Unacked > 0 && x.ackState(x.model.Limits.Unacked).blocking >= x.model.Limits.Unacked
 }
 
 // windowHasRoom checks that the consumer may get the new message m.
 func (x *streamStep) windowHasRoom(m *machine.Message) bool {
-	if x.model.Limits.Unacked == 0 {
+	if x.model.Limits.Unacked == 0 || x.mostHeldBesides(m) < x.model.Limits.Unacked {
 		return true
 	}
-	s := x.ackState()
+	s := x.ackState(offsets.Infinite)
 	return s.unacked.Lo < x.model.Limits.Unacked || x.Reject(broker.WindowExceeded, machine.By(m.AppendedBy, s.cause),
 		"%s got %s while its unacknowledged messages were at the limit of %d", operation.Printable(x.Ask.Key), m, x.model.Limits.Unacked)
 }
