@@ -16,6 +16,7 @@ import (
 //	progress.go  says which requests must be served, and who is responsible for a failure
 //	streak.go    collects the requests that fail in a row
 //	unserved.go  finds a log that serves none of its messages
+//	creation.go  finds a creation that may have had no effect
 //	outage.go    puts a finding into words
 
 // AvailabilityProperty is the property that a broker violates if it keeps failing a valid request.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
@@ -22,12 +23,12 @@ type situation struct {
 	send func(request, reply string) []string
 }
 
-const fenceRow = "fence process=nemesis"
+const fenceRow, retryFields = "fence process=nemesis", " session=7 sequence=0"
 
 var situations = []situation{
 	{"plain", func(request, reply string) []string { return []string{request + reply} }},
 	{"retried", func(request, reply string) []string {
-		request += " session=7 sequence=0"
+		request += retryFields
 		return []string{request + " outcome=info", request + reply, fenceRow}
 	}},
 	{"without a reply", func(request, _ string) []string { return []string{request + " outcome=info", fenceRow} }},
@@ -54,14 +55,34 @@ func (x *trial) promise() string {
 // record adds the rows of the write.
 func (x *trial) record(reply string) {
 	positions := strings.NewReplacer("@1", fmt.Sprint(x.nth(1)), "@2", fmt.Sprint(x.nth(2)))
-	x.add(x.send(positions.Replace(x.write.request), reply))
+	for _, row := range x.send(positions.Replace(x.write.request), reply) {
+		if x.write.ofReplica { // these requests have no sequence number
+			row = strings.Replace(row, retryFields, "", 1)
+			x.replica.learn(row)
+		}
+		x.rows = append(x.rows, row)
+	}
 	if x.write.after != nil {
 		x.add(x.write.after(&x.plainBroker))
 	}
 }
 
-func (x *trial) read()  { x.add(x.observe()) }
-func (x *trial) later() { x.add(x.writeLater()) }
+// target is the part of the broker that a write goes to.
+type target interface {
+	prepare() []string
+	writeLater() []string
+	observe() []string
+}
+
+func (x *trial) target() target {
+	if x.write.ofReplica {
+		return &x.replica
+	}
+	return &x.plainBroker
+}
+
+func (x *trial) read()  { x.add(x.target().observe()) }
+func (x *trial) later() { x.add(x.target().writeLater()) }
 
 // falsification holds the steps of a broker that is wrong in one way, and those of its correct twin.
 type falsification struct {
@@ -121,12 +142,22 @@ var falsifications = []falsification{
 	}, writeOnce},
 }
 
+// falsificationsOf returns those that apply to a write. One that must fail is wrong if it is acknowledged or has an effect.
+func falsificationsOf(w plainWrite) []falsification {
+	if !w.mustFail {
+		return falsifications
+	}
+	wrong := slices.Clone(falsifications[:2])
+	wrong[0].twin = (*trial).refuse
+	return wrong
+}
+
 // refuse records that each attempt of the write has failed, and reads.
 func (x *trial) refuse() {
 	first := len(x.rows)
 	x.record(" outcome=fail")
 	for n := first; n < len(x.rows); n++ {
-		if strings.Contains(x.rows[n], "session=7") {
+		if x.write.ofReplica || strings.Contains(x.rows[n], retryFields) {
 			x.rows[n] = strings.Replace(x.rows[n], "outcome=info", "outcome=fail", 1)
 		} else if x.write.after != nil && strings.HasPrefix(x.rows[n], requeueRow) { // the client still holds the message
 			x.rows[n] = requeueRow
@@ -138,7 +169,7 @@ func (x *trial) refuse() {
 func script(c *Contract, w plainWrite, s situation, steps func(*trial)) string {
 	x := &trial{plainBroker: newPlainBroker(c), write: w, situation: s}
 	x.managesTopic = w.request == operation.DeleteTopic
-	x.add(x.prepare())
+	x.add(x.target().prepare())
 	if w.before != nil {
 		x.add(w.before(&x.plainBroker))
 	}
@@ -150,7 +181,7 @@ func script(c *Contract, w plainWrite, s situation, steps func(*trial)) string {
 func writesOf(c *Contract) (names []string) {
 	for i := range operation.Kinds {
 		k := &operation.Kinds[i]
-		if !k.Writes || !c.definesKind(k) {
+		if !k.Writes || !c.definesKind(k) || k.F == operation.Register && !c.strict {
 			continue
 		}
 		names = append(names, writeName(k.F, 0))
@@ -165,16 +196,26 @@ func writesOf(c *Contract) (names []string) {
 
 // allowedCells maps a pattern for the names of the cells that do not fail to the source that allows them.
 var allowedCells = map[string]string{
-	`^iggy/purge#0/.*/after a later write`:          "Iggy applies a purge after its reply (reconcile_partition_purges)",
-	`^kafka/create-topic#0/.*/(early|refused)`:      "a request creates a missing topic under auto.create.topics.enable, which is the default",
-	`^redis/create-topic#0/.*/(early|refused)`:      "a missing key reads as an empty stream, and XADD creates it without NOMKSTREAM",
-	`^pulsar/purge#0/.*/refused`:                    "a truncation clears each cursor by itself, and fails if one fails (ManagedLedgerImpl.asyncTruncate)",
-	`^pulsar/return#0/.*/acknowledged`:              "the client sends a nak only after its delay (NegativeAcksTracker)",
-	`^(nats|pulsar)/settle#0/.*/refused`:            "nothing is redelivered before the ack wait (checkPending, UnAckedMessageTracker), which this row does not state",
-	`^(pulsar|rabbitmq|redis)/poll#0/retried/twice`: "a receive, basic.get and XREADGROUP carry no identity, so each attempt may take a message",
-	// No source allows these. Their only trace is one failed poll, as after an election; TestAvailability has repeated failures.
-	`/create-topic#0/.*/acknowledged`: "one request may fail",
+	`^iggy/purge#0/.*/after a later write`: "Iggy resets a partition some time after the purge has committed (reconcile_partition_purges)",
+	`^kafka/create-topic#0/.*/(early|refused)`: "a client's Metadata request creates a missing topic (KafkaApis.handleTopicMetadataRequest), " +
+		"because AUTO_CREATE_TOPICS_ENABLE_DEFAULT is true (ServerLogConfigs)",
+	`^redis/create-topic#0/.*/(early|refused)`: "XRANGE reads a missing key as empty (t_stream.c). XREADGROUP refuses one, but needs an XGROUP CREATE " +
+		"that the history cannot record, and whose MKSTREAM creates the stream",
+	`^pulsar/purge#0/.*/refused`:       "a truncation clears each cursor by itself, and fails if one fails (ManagedLedgerImpl.asyncTruncate)",
+	`^pulsar/return#0/.*/acknowledged`: "the client sends a nak only after its delay (NegativeAcksTracker.add, triggerRedelivery)",
+	`^nats/settle#0/.*/refused`:        "a message comes again only after its ack wait (consumer.checkPending), which this row does not state",
+	`^pulsar/settle#0/.*/refused`:      "without an ack timeout, which is the default, a message comes again only after a crash (ConsumerBuilder.ackTimeout)",
+	`^(pulsar|rabbitmq|redis)/poll#0/retried/twice`: "Consumer.receive, basic.get and XREADGROUP have no argument that identifies a retry, " +
+		"so each attempt may take a message",
 }
+
+// undecidedCells matches the cells that no source allows, but whose replies a correct broker gives too. The only trace of
+// a creation without an effect is a failed request, as after an election.
+var undecidedCells = regexp.MustCompile(`/create-topic#0/.*/acknowledged`)
+
+// unsupportedCells matches the cells in which even the twin is undecided. Only the reply to a new-incarnation says what the
+// partition has kept.
+var unsupportedCells = regexp.MustCompile(`/new-incarnation#0/without a reply/(after a later write|twice)`)
 
 func allowedBy(cell string) string {
 	for pattern := range allowedCells {
@@ -188,6 +229,7 @@ func allowedBy(cell string) string {
 // Each false reply fails, under each contract and for each kind of write, and its twin passes. A cell does not exist if
 // the wrong broker gives the same replies as a correct one, as when a write is idempotent.
 func TestMatrixOfFalseReplies(t *testing.T) {
+	suite.Integration(t)
 	cells, used := 0, map[string]bool{}
 	for _, name := range Names() {
 		c := declared(t, history.Declaration{Semantics: name, Commits: LastRead, TimeUnit: "ms"})
@@ -199,7 +241,7 @@ func TestMatrixOfFalseReplies(t *testing.T) {
 			}
 			for variant, w := range plainWrites[write] {
 				for _, s := range situations {
-					for _, f := range falsifications {
+					for _, f := range falsificationsOf(w) {
 						wrong, twin := script(&c, w, s, f.wrong), script(&c, w, s, f.twin)
 						unanswered := s.name == "without a reply"
 						if wrong == twin || unanswered && (f.needsReply || wrong == script(&c, withoutEffect(w), s, f.twin)) {
@@ -208,12 +250,7 @@ func TestMatrixOfFalseReplies(t *testing.T) {
 						cell := fmt.Sprintf("%s/%s#%d/%s/%s", name, write, variant, s.name, f.name)
 						cells++
 						t.Logf("cell %s\n%s\ntwin\n%s", cell, wrong, twin)
-						right := reportOf(t, c, loadScript(t, twin)).Total
-						assert.Equal(t, verdict.Pass, right.Verdict, "the twin of %s: %s\n%s", cell, right.Reason, twin)
-						if got := reportOf(t, c, loadScript(t, wrong)).Total; got.Verdict != verdict.Fail {
-							used[allowedBy(cell)] = true
-							assert.NotEmpty(t, allowedBy(cell), "%s: %s\n%s", cell, got, wrong)
-						}
+						used[judgeCell(t, c, cell, wrong, twin)] = true
 					}
 				}
 			}
@@ -223,6 +260,38 @@ func TestMatrixOfFalseReplies(t *testing.T) {
 		assert.True(t, used[pattern], "every cell that matches %s fails", pattern)
 	}
 	t.Log(cells, "cells")
+}
+
+// judgeCell checks a cell and its twin. It returns the pattern of allowedCells that it needs, or "".
+func judgeCell(t *testing.T, c Contract, cell, wrong, twin string) (pattern string) {
+	got, right := reportOf(t, c, loadCell(t, wrong)).Total, reportOf(t, c, loadCell(t, twin)).Total
+	if unsupportedCells.MatchString(cell) {
+		assert.Equal(t, verdict.Undecided, right.Verdict, "the twin of %s: %s\n%s", cell, right.Reason, twin)
+	} else {
+		assert.Equal(t, verdict.Pass, right.Verdict, "the twin of %s: %s\n%s", cell, right.Reason, twin)
+	}
+	switch {
+	case undecidedCells.MatchString(cell), unsupportedCells.MatchString(cell):
+		assert.NotEqual(t, verdict.Pass, got.Verdict, "%s\n%s", cell, wrong)
+	case got.Verdict != verdict.Fail:
+		pattern = allowedBy(cell)
+		assert.NotEmpty(t, pattern, "%s: %s\n%s", cell, got, wrong)
+	}
+	return pattern
+}
+
+// The other contracts have no sessions, so the matrix has no rows of register for them. A pass says so.
+func TestRegisterIsCheckedOrNamed(t *testing.T) {
+	for _, name := range Names() {
+		c := declared(t, history.Declaration{Semantics: name, Commits: LastRead, TimeUnit: "ms"})
+		rows := script(&c, plainWrites[operation.Append][0], situations[0], writeOnce)
+		for _, registers := range []string{"", "register\n"} {
+			r := reportOf(t, c, loadCell(t, registers+rows))
+			require.Equal(t, verdict.Pass, r.Total.Verdict, name)
+			named := slices.ContainsFunc(r.NotJudged, func(n NotJudged) bool { return n.Promise == "sessions" })
+			assert.Equal(t, registers != "" && !c.strict, named, name)
+		}
+	}
 }
 
 // withoutEffect returns a write that was lost on its way, which is right if it has no reply.

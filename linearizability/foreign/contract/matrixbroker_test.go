@@ -23,6 +23,11 @@ type plainBroker struct {
 	noConsumer, noTopic bool
 	// inTransaction says that the history has a transaction, and so reads with read_committed.
 	inTransaction bool
+	// pending is the position after a bookmark that a transaction has stored, or 0, and committed that transaction's outcome.
+	pending   int
+	committed bool
+	// replica is the state of the requests that only purgelab's replicas have.
+	replica plainReplica
 	// managesTopic says that the history deletes the topic, and so makes sure that it exists before each later write.
 	managesTopic bool
 }
@@ -126,12 +131,16 @@ func (b *plainBroker) deliver(limit int, acknowledges bool) (reply string) {
 	return b.records(got)
 }
 
+// endTransaction also reverses an earlier outcome, which only a wrong broker asks for.
 func (b *plainBroker) endTransaction(commits bool) {
-	b.log = slices.Clone(b.log)
+	b.log, b.committed = slices.Clone(b.log), commits
 	for n := range b.log {
-		if m := &b.log[n]; m.open {
+		if m := &b.log[n]; m.open || m.aborted && commits {
 			m.open, m.aborted = false, !commits
 		}
+	}
+	if commits && b.pending > 0 {
+		b.next, b.pending = b.pending, 0
 	}
 }
 
@@ -166,7 +175,7 @@ func (b *plainBroker) writeLater() (rows []string) {
 	rows = append(rows, "append payloads=z"+b.subject("a")+b.append(plainMessage{payload: "z", subject: "a"}))
 	switch {
 	case b.isLog():
-		b.next, b.marked = b.end, true
+		b.next, b.marked, b.pending = b.end, true, 0
 		rows = append(rows, fmt.Sprint("store-bookmark key=c at=", b.end-1))
 	case b.noConsumer:
 		b.noConsumer = false

@@ -1,7 +1,6 @@
 package contract
 
 import (
-	"fmt"
 	"slices"
 
 	"purgelab/model/operation"
@@ -17,6 +16,8 @@ type plainWrite struct {
 	apply func(b *plainBroker) string
 	// after, if not nil, returns the requests without which no read shows the write.
 	after func(b *plainBroker) []string
+	// mustFail says that a correct broker refuses the write, and ofReplica that it goes to plainBroker.replica.
+	mustFail, ofReplica bool
 }
 
 // writeName names a request, or one with an argument that changes its effect.
@@ -34,8 +35,6 @@ var neutralOptions = map[string]string{
 	"append with tombstone":     "it is data until a cleaner runs, which TestHarmsOfACleaner falsifies",
 	"poll with subject":         "it selects what is read",
 	"poll with isolation_level": "it selects what is read",
-	"register":                  "only replicas have it; package check tests it",
-	"new-incarnation":           "only replicas have it; package check tests it",
 }
 
 func silently(change func(b *plainBroker)) func(*plainBroker) string {
@@ -80,21 +79,64 @@ func appendInTransaction(b *plainBroker) string {
 	return b.append(plainMessage{payload: "w", open: true})
 }
 
-func ending(commits bool) func(*plainBroker) []string {
+// storeInTransaction stores the position of the third message. That shows at once if the transaction has committed.
+func storeInTransaction(b *plainBroker) string {
+	b.pending = b.nth(3)
+	if b.committed {
+		b.endTransaction(true)
+	}
+	return ""
+}
+
+const (
+	commitRow, abortRow = "end-transaction transactional_id=t committed=true", "end-transaction transactional_id=t committed=false"
+	// fencingRow is the abort by a newer producer.
+	fencingRow = abortRow + ` on_wire={"fences":true}`
+)
+
+var (
+	transactionalAppend = plainWrite{request: "append payloads=w transactional_id=t", apply: appendInTransaction}
+	transactionalStore  = plainWrite{request: "store-bookmark key=c at=2 transactional_id=t", apply: storeInTransaction}
+)
+
+func ending(commits bool, rows ...string) func(*plainBroker) []string {
 	return func(b *plainBroker) []string {
 		b.inTransaction = true
 		b.endTransaction(commits)
-		return []string{fmt.Sprint("end-transaction transactional_id=t committed=", commits)}
+		return rows
 	}
 }
 
-func endTransaction(commits bool) plainWrite {
-	return plainWrite{
-		before: func(b *plainBroker) []string {
-			return []string{"append payloads=w transactional_id=t" + appendInTransaction(b)}
-		},
-		request: fmt.Sprint("end-transaction transactional_id=t committed=", commits),
-		apply:   silently(func(b *plainBroker) { b.endTransaction(commits) }),
+// inEachTransaction puts a write into a transaction that commits, aborts, stays open, is fenced, or times out. A client
+// learns of a timeout only when its commit is refused, and a recording has it as an abort.
+func inEachTransaction(w plainWrite) (variants []plainWrite) {
+	const refusedCommit = commitRow + " outcome=fail"
+	for _, w.after = range []func(*plainBroker) []string{
+		ending(true, commitRow), ending(false, abortRow), nil, ending(false, fencingRow, refusedCommit), ending(false, refusedCommit),
+	} {
+		variants = append(variants, w)
+	}
+	return variants
+}
+
+// endsOf returns the ends of a transaction with one write: its commit, its abort, its fencing, and the commits after a
+// fencing and after a timeout.
+func endsOf(w plainWrite) []plainWrite {
+	end := func(request string, commits bool, earlier func(*plainBroker) []string) plainWrite {
+		return plainWrite{
+			before: func(b *plainBroker) []string {
+				rows := []string{w.request + w.apply(b)}
+				if earlier != nil {
+					rows = append(rows, earlier(b)...)
+				}
+				return rows
+			},
+			request: request, apply: silently(func(b *plainBroker) { b.endTransaction(commits) }), mustFail: earlier != nil,
+		}
+	}
+	return []plainWrite{
+		end(commitRow, true, nil), end(abortRow, false, nil), end(fencingRow, false, nil),
+		end(commitRow, true, ending(false, fencingRow)), end(commitRow, true, ending(false)),
 	}
 }
 
@@ -106,12 +148,11 @@ var plainWrites = map[string][]plainWrite{
 		b.remove(func(m plainMessage) bool { return m.subject == "a" })
 		return appendW(b)
 	}}},
-	"append with transactional_id": {
-		{request: "append payloads=w transactional_id=t", apply: appendInTransaction, after: ending(true)},
-		{request: "append payloads=w transactional_id=t", apply: appendInTransaction, after: ending(false)},
-		{request: "append payloads=w transactional_id=t", apply: appendInTransaction},
-	},
-	"end-transaction": {endTransaction(true), endTransaction(false)},
+	"append with transactional_id":         inEachTransaction(transactionalAppend),
+	"store-bookmark with transactional_id": inEachTransaction(transactionalStore),
+	"end-transaction":                      slices.Concat(endsOf(transactionalAppend), endsOf(transactionalStore)),
+	"register":                             {{request: "register", ofReplica: true, apply: func(b *plainBroker) string { return b.replica.register() }}},
+	"new-incarnation":                      {{request: "new-incarnation", ofReplica: true, apply: func(b *plainBroker) string { return b.replica.newIncarnation() }}},
 	"poll": {{request: "poll key=c max=1", apply: func(b *plainBroker) string {
 		if b.isLog() {
 			return b.records(b.from(b.next)[:min(1, len(b.from(b.next)))])

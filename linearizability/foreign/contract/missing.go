@@ -34,6 +34,7 @@ func (c *Contract) given() []NotJudged {
 type survey struct {
 	positions, generations, timestamps, sequences, purges, records bool
 	pollsWithoutMax, purgesWithoutCount, lookUps, pollBounds       bool
+	registers                                                      bool
 	unchecked, unenforced, noReply                                 int
 	// initialEnd is the end of the log when the recording began, if the log was not empty.
 	initialEnd *operation.Position
@@ -57,6 +58,7 @@ func surveyOf(ops []operation.Op) survey {
 		s.generations = s.generations || at != nil && at.Incarnation != 0
 		s.timestamps = s.timestamps || timestamp != nil
 		s.sequences = s.sequences || o.Ask.Sequence != nil || o.Ask.DedupID != ""
+		s.registers = s.registers || o.F == operation.Register
 		s.pollBounds = s.pollBounds || reportsBounds(o)
 		s.purges = s.purges || o.Removes()
 		s.lookUps = s.lookUps || o.F != operation.Append && o.Ask.Timestamp != nil
@@ -80,6 +82,7 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	add(!s.timestamps && (log || s.lookUps), "timestamps", "no reply has one")
 	add(s.timestamps && s.lookUps && c.base.Kind == broker.Queue, "look-ups by time", "the contract does not define their result")
 	add(!s.sequences && log, "retries", "no request has a sequence number")
+	add(s.registers && !c.strict, "sessions", "only the contracts restart and continue define what a register does")
 	add(!s.purges, "purge", "no purge was answered")
 	add(!s.records, "order and loss", "no poll returned a message")
 	add(s.pollsWithoutMax, "complete polls", "a poll that returned messages has no max")

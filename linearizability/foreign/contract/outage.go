@@ -27,7 +27,7 @@ func (t *topology) addOutage(r *check.Result, p *problem.Partition, part []opera
 	}
 	f := x.worstFinding()
 	if r.Verdict == verdict.Pass && (f == nil || f.rule.verdict == verdict.Pass) {
-		f = cmp.Or(x.servesNoRecord(), f)
+		f = cmp.Or(x.servesNoRecord(), x.creationUnseen(), f)
 	}
 	switch {
 	case f == nil:
@@ -56,6 +56,8 @@ func (x *progress) remedy(f *finding) string {
 	switch last := lastOf(f.failures); {
 	case f.rule == unservedLog:
 		return "; poll until a message has been read"
+	case f.rule == unprovenCreation:
+		return "; repeat the request until it succeeds"
 	case last.HasAnswer() && x.served(last):
 		return "; record a settled event, and poll after it"
 	case x.Undeclared:

@@ -131,6 +131,8 @@ func (p *History) checkSupported() {
 		p.Unsupported = "limits need the position of every acknowledged append"
 	case p.LateLimits && p.Compacts() && p.Any(func(o *operation.Op) bool { return o.Answer.Count != nil }):
 		p.Unsupported = "a count cannot be checked while compaction may be late"
+	case p.RollsBack && p.showsUnansweredIncarnation():
+		p.Unsupported = "a new-incarnation without a reply may have taken effect, and only its reply says what the partition kept"
 	case p.Placed:
 	case p.Creation != NoOp && p.Any(func(o *operation.Op) bool {
 		return o != &p.Ops[p.Creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || request.Answered(o) && o.Process >= 0 && o.Call < p.Ops[p.Creation].Return)
