@@ -39,6 +39,9 @@ type Rules struct {
 	// Horizon returns the earliest instant whose state a read may show under StaleReads, LaggingConsumers or UndoneCuts.
 	// If it is nil, or returns 0, the read may lag by any time.
 	Horizon func(read *operation.Op) int64
+	// WaitHorizon is the same for an empty poll under ShortPolls or Prefetch: a reader that has been polling since
+	// before that instant has waited too long.
+	WaitHorizon func(poll *operation.Op) int64
 	// RemovedBefore is the time of a deletion of the topic that another partition's history records, or 0. No poll
 	// needs to return the messages that were acknowledged before it.
 	RemovedBefore int64

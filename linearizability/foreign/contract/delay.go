@@ -19,6 +19,22 @@ import (
 // readsLag reports whether the rules let a reply show an earlier state.
 func readsLag(r *broker.Rules) bool { return r.StaleReads || r.LaggingConsumers || r.UndoneCuts }
 
+// pollsWait reports whether the rules let a poll be empty although a message is available.
+func pollsWait(r *broker.Rules) bool { return r.ShortPolls || r.Prefetch }
+
+// waitHorizon returns broker.Rules.WaitHorizon. A client's settings decide how long it takes to connect, so the stated
+// delay can only raise the default, and a guess at the unit of the times sets no bound.
+func (c *Contract) waitHorizon(h *History, stated *delay) func(*operation.Op) int64 {
+	assumed := c.defaultDelay(h)
+	switch {
+	case assumed == nil || !c.knowsTimeUnit(h):
+		return nil
+	case stated == nil:
+		return assumed.horizon
+	}
+	return func(poll *operation.Op) int64 { return min(assumed.horizon(poll), stated.horizon(poll)) }
+}
+
 // statesLag reports whether MaxPurgeDelay is the bound for reads. Where it is that of a purge or of a topic's deletion,
 // it says nothing about replicas that lag, and can only raise their default.
 func (c *Contract) statesLag() bool {
@@ -41,8 +57,11 @@ func (c *Contract) boundDelays(r *broker.Rules, h *History) (err error) {
 		r.PurgeDeadline = stated.deadline
 	case readsLag(r):
 		r.Horizon = stated.horizon
-	default:
-		return errors.New("--max-purge-delay needs --semantics iggy, kafka or nats, or --allow accepted-purges, stale-reads or undone-cuts")
+	case !pollsWait(r):
+		return errors.New("--max-purge-delay needs --semantics iggy, kafka or nats, or --allow accepted-purges, stale-reads, undone-cuts, short-polls or prefetch")
+	}
+	if pollsWait(r) {
+		r.WaitHorizon = c.waitHorizon(h, stated)
 	}
 	if c.delay != boundedDelay {
 		return nil

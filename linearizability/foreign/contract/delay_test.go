@@ -73,6 +73,50 @@ func TestEveryDelayIsBounded(t *testing.T) {
 	}
 }
 
+func TestEveryWaitIsBounded(t *testing.T) {
+	polling := func(poll string) string { return poll + strings.Repeat("\npause\n"+poll, 4) }
+	const byOffset, byConsumer = "poll strategy=offset at=1 max=9", "poll key=c max=9"
+	const queue = "append payloads=a\n"
+	for _, test := range []struct{ contracts, allow, script string }{
+		{"continue kafka nats pulsar redis", "short-polls", "append payloads=a position=1\n" + polling(byOffset) + "\n" + byOffset + " records=1=a"},
+		{"restart continue kafka iggy nats pulsar redis", "short-polls", "append payloads=a position=0\n" + polling(byConsumer) + "\n" + byConsumer + " records=0=a"},
+		{"rabbitmq", "short-polls", queue + polling(byConsumer) + "\n" + byConsumer + " records=a"},
+		{"rabbitmq", "prefetch", queue + polling(byConsumer) + "\n" + byConsumer + " records=a"},
+		{"rabbitmq", "prefetch", byConsumer + "\n" + queue + "purge\n" + polling(byConsumer) + "\n" + byConsumer + " records=a"},
+	} {
+		for name := range strings.FieldsSeq(test.contracts) {
+			judge := func(delay, script string, pause int) string {
+				c := declared(t, history.Declaration{Semantics: name, Allow: []string{test.allow}, TimeUnit: "ms", MaxPurgeDelay: delay})
+				return summary(t, reportOf(t, c, withPauses(t, script, pause)))
+			}
+			where := fmt.Sprintf("%s %s\n%s", name, test.allow, test.script)
+			assert.Regexp(t, "^pass", judge("", test.script, 7*second), where)
+			for _, pause := range []int{8 * second, hour} {
+				assert.Regexp(t, "^undecided: .*longer than a delay may last, and only "+test.allow, judge("", test.script, pause), where)
+			}
+			assert.Regexp(t, "^pass", judge("5h", test.script, hour), where)
+			during := strings.ReplaceAll(test.script, "pause", "kill process=nemesis\npause\nfault-free process=nemesis")
+			assert.Regexp(t, "^pass", judge("", during, hour), where)
+		}
+	}
+}
+
+// None of these polls shows that the broker was slow.
+func TestShortPollsThatAreNoDelay(t *testing.T) {
+	const ab, c = "append payloads=a;b position=0\n", "poll key=c max=9"
+	for _, test := range []struct{ why, contract, allow, script string }{
+		{"each makes progress", "pulsar", "short-polls", ab + "pause\n" + c + " records=0=a\npause\n" + c + " records=1=b"},
+		{"the client connects", "pulsar", "short-polls", ab + "pause\n" + c + "\n" + c + " records=0=a;1=b"},
+		{"it connects again", "pulsar", "short-polls", ab + c + "\npause\n" + c + "\n" + c + "\n" + c + " records=0=a;1=b"},
+		{"nothing is available", "pulsar", "short-polls", c + "\npause\n" + c + "\npause\n" + c + "\n" + ab + c + "\n" + c + " records=0=a;1=b"},
+		{"the message is in its buffer", "rabbitmq", "prefetch", c + "\nappend payloads=a\npurge\npause\n" + c + " records=a"},
+		{"it has no credit", "rabbitmq", "prefetch", "append payloads=a;b\n" + c + " records=a\n" + strings.Repeat(c+"\npause\n", 3) + "settle key=c payloads=a\n" + c + " records=b"},
+	} {
+		contract := declared(t, history.Declaration{Semantics: test.contract, Allow: []string{test.allow}, TimeUnit: "ms"})
+		assert.Regexp(t, "^pass", summary(t, reportOf(t, contract, withPauses(t, test.script, hour))), test.why)
+	}
+}
+
 func TestLimitThatRemovesNothing(t *testing.T) {
 	const appends = "append payloads=a subject=k position=1\nappend payloads=b subject=k position=2\nappend payloads=c subject=k position=3\n"
 	const all, settled = "poll strategy=first max=9 records=1=a;2=b;3=c", "pause\nsettled process=nemesis\n"

@@ -154,8 +154,8 @@ type Hollow struct {
 	Reason    string
 }
 
-// Hollow lists the waived guarantees that may have made a passing check vacuous. There are three cases: no
-// poll returned a message although some should have, polls missed a message for good, or no acknowledged purge had a
+// Hollow lists the waived guarantees that may have made a passing check vacuous. There are four cases: no
+// poll returned a message although some should have, polls missed a message for good or for too long, or no acknowledged purge had a
 // visible effect.
 //
 // The first case is tested once for reads by position and once for consumers' polls. The last is
@@ -193,6 +193,7 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 			out = append(out, Hollow{a, reason})
 		}
 	}
+	out = append(out, p.longWaits(e)...)
 	for _, f := range []string{operation.Purge, operation.DeleteRecords} {
 		late := p.Any(func(o *operation.Op) bool { return o.F == f && request.AcknowledgedRemoval(o) && p.Late(o) })
 		if late && len(e.Excused[broker.AcceptedPurges]) > 0 && !slices.ContainsFunc(e.Seen, func(i int32) bool { return p.Ops[i].F == f }) {
