@@ -122,6 +122,8 @@ func (d *design) job(p Piece, h Header, a *partitionLog) *job {
 	if p.Level == Local {
 		j.module = &d.local
 		j.stores = slices.DeleteFunc(slices.Clone(h.Stores), func(r int) bool { return r != p.Replica })
+	} else {
+		j.sessions, j.requests, j.lineage = h.Sessions, a.requests(h.Version >= RequestVersion), a.lineage()
 	}
 	j.steps = buildSteps(d, p, a, j.hasVariant(inPlace))
 	j.log = j.module.log(p, a)

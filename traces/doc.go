@@ -17,6 +17,9 @@
 // ones again to find the state in which they stop. The *reason.go files put that state into words;
 // they never affect the verdict.
 //
+// The log of a group holds the effects that replicas report. requests.go also passes the committed
+// requests, from which TraceRequests.tla decides what each effect and reply must be.
+//
 // # Fields and variables
 //
 // Each event field on the left corresponds to the part of the specification's state on the right:

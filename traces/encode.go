@@ -15,23 +15,25 @@ import (
 // operators that TLC evaluates once to decode them:
 //
 //	TraceNumber(t, i)  number i of the string t, counted from 0
-//	TraceWord(t, i)    the non-numeric value whose index is that number
+//	TraceWord(t, i)    the TLA+ value whose index is that number
 //	TraceEvent(t, i)   the step that begins there: its shape, its fields, and padding
 //	TracePieces        for each piece, the steps of its current part
 //	TraceCarried       for each piece, the states in which that part begins; empty for the first
 //	TraceLogs          for each piece, its sequences of ops
+//	TraceAsked         for each piece, the requests of each incarnation
 //
 // A number n is written as n + 1, because some are -1.
 
 // An encoder converts the trace steps and committed logs for one TLC run into strings of digits. TLC
 // parses those much faster than the same data written as TLA+ records.
 type encoder struct {
-	shapes  []shape
-	shapeAt map[shapeKey]int // indexes into shapes
-	words   []string         // the non-numeric TLA+ values
-	wordAt  map[string]int
-	pieces  [][][]int // the encoded steps, indexed by job and step
-	logs    [][][]int // the encoded logs, indexed by job and sequence of ops
+	shapes   []shape
+	shapeAt  map[shapeKey]int // indexes into shapes
+	words    []string         // TLA+ values
+	wordAt   map[string]int
+	pieces   [][][]int // the encoded steps, indexed by job and step
+	logs     [][][]int // the encoded logs, indexed by job and sequence of ops
+	requests [][][]int // the encoded requests, indexed by job and incarnation
 	// The states in which the parts begin; see carry.go.
 	carried    [][]fragment
 	itemShapes []itemShape
@@ -71,6 +73,7 @@ func encode(batch []*job) *encoder {
 			}
 		}
 		e.logs = append(e.logs, logs)
+		e.requests = append(e.requests, e.encodeRequests(j.requests))
 		e.carried = append(e.carried, e.carry(j.carried))
 	}
 	return e
@@ -148,8 +151,14 @@ func (e *encoder) write(b *bufio.Writer) {
 	}, width)
 	fmt.Fprintf(b, "TracePieces == [p \\in DOMAIN TraceTexts |-> TraceRead(TraceTexts[p], %d, TraceEvent)] \\o <<>>\n", e.stepSize)
 	e.writeCarried(b, width)
-	b.WriteString("TraceLogs == <<\n")
-	for i, list := range e.logs {
+	writeLists(b, "TraceLogs", e.logs, 1, "TraceWord", width)
+	e.writeRequests(b, width)
+}
+
+// writeLists defines name as a list of sequences for each job. The operator item decodes an element from size numbers.
+func writeLists(b *bufio.Writer, name string, jobs [][][]int, size int, item string, width int) {
+	b.WriteString(name + " == <<\n")
+	for i, list := range jobs {
 		if i > 0 {
 			b.WriteString(",\n")
 		}
@@ -159,8 +168,8 @@ func (e *encoder) write(b *bufio.Writer) {
 				b.WriteString(",\n")
 			}
 			b.WriteString("TraceRead(")
-			text(b, log, 1, width)
-			b.WriteString(", 1, TraceWord)")
+			text(b, log, size, width)
+			fmt.Fprintf(b, ", %d, %s)", size, item)
 		}
 		b.WriteString(">>")
 	}

@@ -15,6 +15,7 @@ type partitionLog struct {
 	abandoned    []incarnationLog // incarnations that ended before any replica reported their start
 	elections    []int            // the line numbers of the BecomeLeader events
 
+	starts  map[op.Incarnation]observe.Event           // the first NewIncarnation event of each incarnation
 	byReset map[resetPoint]map[op.Number]observe.Event // under reset-record; see effectsByReset
 }
 
@@ -43,6 +44,7 @@ func logOf(t *Trace, p op.Partition) *partitionLog {
 		a.byReset = effectsByReset(t, p)
 	}
 	starts := map[op.Incarnation]observe.Event{}
+	a.starts = starts
 	for _, l := range t.Lines {
 		if l.Partition != p {
 			continue

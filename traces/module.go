@@ -29,6 +29,7 @@ func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	fmt.Fprintf(b, "TraceFrom == <<%s>>\n", strings.Join(reachedOf(batch), ", "))
 	fmt.Fprintf(b, "TraceGoesOn == <<%s>>\n", strings.Join(continued(batch), ", "))
 	fmt.Fprintf(b, "TracePolicies == <<%s>>\n", strings.Join(policiesOf(batch), ", "))
+	fmt.Fprintf(b, "TraceLineage == <<%s>>\n", strings.Join(lineagesOf(batch), ",\n"))
 	if module.starts != nil {
 		b.WriteString("TraceStarts == <<")
 		for i, j := range batch {
@@ -65,6 +66,14 @@ func continued(batch []*job) []string {
 	return out
 }
 
+func lineagesOf(batch []*job) []string {
+	out := make([]string, len(batch))
+	for i, j := range batch {
+		out[i] = "{" + j.lineage + "}"
+	}
+	return out
+}
+
 func tlaBool(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
 
 // policiesOf returns a TLA+ record of each job's settings: the durability policies, where writes are
@@ -77,8 +86,8 @@ func policiesOf(batch []*job) []string {
 		for _, r := range j.stores {
 			stores = append(stores, strconv.Itoa(r))
 		}
-		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d, accepts |-> %s]",
-			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent, tlaBool(j.accepts))
+		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d, accepts |-> %s, sessions |-> %d]",
+			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent, tlaBool(j.accepts), j.sessions)
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -96,7 +97,7 @@ func (x *text) field(t *testing.T, r *rand.Rand) mutant {
 	name := names[r.IntN(len(names))]
 	var others []any
 	for _, o := range x.said[1:] {
-		if v, ok := o[name]; ok && v != e[name] {
+		if v, ok := o[name]; ok && !reflect.DeepEqual(v, e[name]) {
 			others = append(others, v)
 		}
 	}

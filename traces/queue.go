@@ -24,6 +24,9 @@ type job struct {
 	stores              []int // the piece's replicas that keep messages in a database
 	steps               []step
 	log                 [][]string // see traceModule.log
+	sessions            int        // see Header
+	requests            [][]asked  // of a group, by incarnation
+	lineage             string     // of a group; see partitionLog.lineage
 	starts              string     // see traceModule.starts
 	kind                *batchKind
 

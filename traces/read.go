@@ -149,8 +149,10 @@ func readHeader(in *strictjson.Lines, h *Header) error {
 		return fmt.Errorf("header: %w", err)
 	}
 	switch {
-	case h.Version < Version || h.Version > ReplyVersion:
-		return fmt.Errorf("header: version %d: must be between %d and %d", h.Version, Version, ReplyVersion)
+	case h.Version < Version || h.Version > RequestVersion:
+		return fmt.Errorf("header: version %d: must be between %d and %d", h.Version, Version, RequestVersion)
+	case h.Sessions < 0 || h.Sessions > maxInt:
+		return fmt.Errorf("header: sessions %d: must be between 0 and %d", h.Sessions, maxInt)
 	case !slices.Contains(purgeAcks, h.PurgeAck):
 		return fmt.Errorf("header: purgeAck %q: must be one of %s", h.PurgeAck, strings.Join(purgeAcks[1:], ", "))
 	case findDesign(h.Design) == nil:
@@ -213,6 +215,15 @@ func checkFields(in *strictjson.Lines) error {
 }
 
 func checkValue(name string, isText bool, v jsontext.Value) error {
+	if name == "request" {
+		if v.Kind() != '{' {
+			return fmt.Errorf("field %q must be an object, not %s", name, excerpt.Name(string(v)))
+		}
+		if err := strictjson.Decode(v, new(observe.Request)); err != nil {
+			return fmt.Errorf("request: %w", errors.Unwrap(err))
+		}
+		return nil
+	}
 	if isText {
 		text, _ := jsontext.AppendUnquote(nil, v) // invalid UTF-8 becomes U+FFFD, as in the event
 		switch {

@@ -19,7 +19,7 @@ func TestMalformedTraces(t *testing.T) {
 		{"", `x:1: the file is empty; the first line must be a header such as {`},
 		{"{}", `x:1: no header; the first line must be a header`},
 		{`{"format":"purgelab-behaviour","version":2,"design":"ordered","model":"sim-ordered"}`, `x:1: format "purgelab-behaviour": this file holds behaviours of the specification, not a trace`},
-		{strings.Replace(head, `"version":1`, `"version":4`, 1), `x:1: header: version 4: must be between 1 and 3`},
+		{strings.Replace(head, `"version":1`, `"version":5`, 1), `x:1: header: version 5: must be between 1 and 4`},
 		{strings.Replace(head, `"ordered"`, `"another"`, 1), `x:1: header: design "another": must be one of ordered, reset-record, advance`},
 		{strings.Replace(head, `"replicas":3`, `"replicas":0`, 1), `x:1: header: replicas 0: must be between 1 and 99`},
 		{strings.Replace(head, `"replicas":3`, `"replicas":100000000`, 1), `x:1: header: replicas 100000000: must be between 1 and 99`},

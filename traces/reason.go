@@ -47,6 +47,10 @@ func opText(kind, key string, count, offset, gen int64) string {
 		return "a delete of " + key
 	case "advance":
 		return fmt.Sprintf("an advance to offset %d", offset)
+	case "poll":
+		return "a poll by " + key
+	case "register":
+		return "a registration"
 	case "purge", "settle":
 		return fmt.Sprintf("a %s of generation %d", kind, gen)
 	}
@@ -67,7 +71,10 @@ func (j *traceModule) explain(s step, state tlc.Value) string {
 	if s.Action == Reply {
 		return replyReason(s, specState{state})
 	}
-	why := j.reason(s, specState{state})
+	why := decisionReason(s, specState{state})
+	if why == "" {
+		why = j.reason(s, specState{state})
+	}
 	if s.inferred && s.Incarnation > 0 && (s.Action == NewIncarnation || s.Action == Propose) {
 		return fmt.Sprintf("at the start of incarnation %d: %s", s.Incarnation, why)
 	}

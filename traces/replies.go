@@ -96,7 +96,7 @@ type Replies struct {
 
 func (r Replies) String() string {
 	if !r.Recorded {
-		return fmt.Sprintf("replies to writes were not checked, because only version %d records them", ReplyVersion)
+		return fmt.Sprintf("replies to writes were not checked, because only version %d and later record them", ReplyVersion)
 	}
 	return fmt.Sprintf("replies to writes: %d checked, %d never sent", r.Sent, r.Lost)
 }
@@ -138,12 +138,8 @@ func replyReason(s step, f specState) string {
 		return fmt.Sprintf("the reply acknowledges %s that is not committed (the last committed op is %d)", requestText(s), commit)
 	case int64(s.Op) > commit:
 		return fmt.Sprintf("the reply concerns op %d, but the last committed op is %d", s.Op, commit)
-	case s.Kind == "other":
-		return fmt.Sprintf("the reply refuses op %d, which took effect as %s", s.Op, f.op("op"))
-	case s.Kind == "append" && f.text("op", "k") == "append" && f.number("op", "n") == int64(s.Count):
-		return fmt.Sprintf("the reply gives offset %d, but the messages of op %d begin at offset %d", s.Offset, s.Op, f.number("base"))
 	}
-	return fmt.Sprintf("the reply acknowledges %s, but op %d is %s", requestText(s), s.Op, f.op("op"))
+	return decisionReason(s, f)
 }
 
 func requestText(s step) string {

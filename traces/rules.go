@@ -95,6 +95,9 @@ func (h Header) check(e observe.Event) error {
 			return unusedField(string(e.Action), f.name, f.text)
 		}
 	}
+	if err := h.checkRequest(e); err != nil {
+		return err
+	}
 	if r.leavesDown() && (e.Generation != 0 || e.Applied != 0 || e.Start != 0 || e.End != 0) {
 		return fmt.Errorf("%s has gen=%d applied=%d start=%d end=%d, but all must be 0 because the replica is down", e.Action, e.Generation, e.Applied, e.Start, e.End)
 	}

@@ -18,8 +18,12 @@ const (
 // offset -1 instead of 0.
 const ExactVersion = 2
 
-// ReplyVersion is the version of the simulator's traces. It adds the events Reply and NoReply, one of which every write must have.
+// ReplyVersion adds the events Reply and NoReply, one of which every write must have.
 const ReplyVersion = 3
+
+// RequestVersion is the version of the simulator's traces. A Commit has its whole request, so that the specification
+// decides what it does.
+const RequestVersion = 4
 
 // Header is the first line of a trace.
 type Header struct {
@@ -35,6 +39,8 @@ type Header struct {
 	Bookmarks string `json:"bookmarks,omitempty"`
 	// PurgeAck is as the flag --purge-ack; empty means applied.
 	PurgeAck string `json:"purgeAck,omitempty"`
+	// Sessions is the capacity of the session table, or 0 if it evicts nothing.
+	Sessions int `json:"sessions,omitempty"`
 	// Buffered says that replicas buffer writes in the process, so that a process crash can lose
 	// what was not synced.
 	Buffered bool `json:"buffered,omitempty"`

@@ -27,7 +27,7 @@ var unnoticed = []struct {
 	holds                    func(*mutant) bool
 }{
 	{"field", "*", "t", "only the order of times is checked", nil},
-	{"field", "Commit", "term kind key offset count", "for an op without effect only the number matters, and terms only must not decrease", nil},
+	{"field", "Commit", "term kind key offset count request", "the changed request has the same outcome, and terms only must not decrease", nil},
 	{"field", "Answer", "count", "a poll may return fewer records than exist, from anywhere in range", nil},
 	{"field", "Answer", "key offset kind partition", "the result is another valid reply for the replica's offsets and bookmarks", nil},
 	{"field", "Checkpoint Compact", "op replica", "any applied op may be checkpointed, and any checkpointed op compacted", nil},

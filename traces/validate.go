@@ -58,12 +58,14 @@ type Report struct {
 	Trace   string      `json:"trace"`
 	Verdict tlc.Verdict `json:"verdict"`
 	// Reason says why the trace is undecided.
-	Reason     string      `json:"reason,omitempty"`
-	Events     int         `json:"events"` // in the file
-	Steps      int         `json:"steps"`  // in all pieces
-	Judged     int         `json:"judged"` // the steps that were accepted or rejected
-	Pieces     int         `json:"pieces"`
-	Replies    Replies     `json:"replies"`
+	Reason  string  `json:"reason,omitempty"`
+	Events  int     `json:"events"` // in the file
+	Steps   int     `json:"steps"`  // in all pieces
+	Judged  int     `json:"judged"` // the steps that were accepted or rejected
+	Pieces  int     `json:"pieces"`
+	Replies Replies `json:"replies"`
+	// Unchecked names what the trace's version does not record, apart from the replies.
+	Unchecked  []string    `json:"unchecked,omitempty"`
 	Rejections []Rejection `json:"rejections,omitempty"` // sorted by line
 }
 
@@ -104,6 +106,7 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 			continue
 		}
 		out[i].Replies, out[i].Reason = countReplies(t)
+		out[i].Unchecked = t.Header.unchecked()
 		for _, j := range d.jobs(t) {
 			j.trace = i
 			jobs = append(jobs, j)
@@ -135,6 +138,14 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 		out[i].conclude(list[i].Header.Silent)
 	}
 	return out, nil
+}
+
+// unchecked names what validation must take on trust in a trace of h's version.
+func (h Header) unchecked() []string {
+	if h.Version >= RequestVersion {
+		return nil
+	}
+	return []string{"why a request had no effect"}
 }
 
 // conclude sets a trace's verdict from the results for its replicas and replica groups.

@@ -27,7 +27,7 @@ var weakerRules = map[string]map[observe.Action]string{
 	"TraceOrderedGroup": {
 		MaterializeFails: noChange,
 		Answer:           boundsOnly,
-		Reply:            "Agreement!MayAcknowledge, and the committed op (a reply changes no state)",
+		Reply:            "Agreement!MayAcknowledge, and the outcome that TraceRequests.tla decides (a reply changes no state)",
 		StageManifest:    anyOffer,
 		Propose:          "all ops that the incarnation adds, in one step",
 		NewIncarnation:   "the inherited log, which each replica replays (the action starts all replicas at its end)",
@@ -38,7 +38,7 @@ var weakerRules = map[string]map[observe.Action]string{
 	"TraceResetRecordGroup": {
 		MaterializeFails: noChange,
 		Answer:           boundsOnly,
-		Reply:            "the commit index, or for a purge the replica's generation (a reply changes no state)",
+		Reply:            "the commit index and the outcome on that replica, or for a purge the replica's generation (a reply changes no state)",
 		StageManifest:    anyOffer,
 	},
 }

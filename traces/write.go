@@ -22,7 +22,8 @@ type Writer struct {
 	enc         *json.Encoder
 	seen        map[committed]observe.Event
 	incarnation map[op.Partition]int // the current incarnation of each partition
-	absent      op.Offset            // see Header.absent
+	version     int
+	absent      op.Offset // see Header.absent
 	unanswered  *unanswered
 	time        int64 // of the last event
 	n           int
@@ -35,13 +36,13 @@ type committed struct {
 }
 
 // NewWriter writes the header h and returns a Writer for the events. A zero h.Version selects
-// ExactVersion. In a trace of version 1, the Writer converts the replies that found nothing to that form.
+// ExactVersion. The Writer leaves out what that version lacks, and in version 1 gives offset 0 to the replies that found nothing.
 func NewWriter(w io.Writer, h Header) *Writer {
 	h.Format, h.Version = Format, cmp.Or(h.Version, ExactVersion)
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
-	t := &Writer{out: out, enc: enc, absent: h.absent(), seen: map[committed]observe.Event{}, incarnation: map[op.Partition]int{}}
+	t := &Writer{out: out, enc: enc, version: h.Version, absent: h.absent(), seen: map[committed]observe.Event{}, incarnation: map[op.Partition]int{}}
 	t.unanswered = newUnanswered()
 	t.err = enc.Encode(h)
 	return t
@@ -69,6 +70,9 @@ func (t *Writer) Observe(e observe.Event) {
 		t.incarnation[e.Partition] = e.Count
 		maps.DeleteFunc(t.seen, func(c committed, _ observe.Event) bool { return c.partition == e.Partition && c.op > e.Op })
 	}
+	if t.version < RequestVersion {
+		e.Request = observe.Request{}
+	}
 	if e.Action == Commit {
 		at, what := committed{e.Partition, e.Op}, commitIdentity(e)
 		if t.seen[at] == what {
@@ -88,7 +92,7 @@ func (t *Writer) Observe(e observe.Event) {
 
 // commitIdentity returns the fields of a Commit event on which all replicas must agree.
 func commitIdentity(e observe.Event) observe.Event {
-	return observe.Event{Action: e.Action, Op: e.Op, Term: e.Term, Kind: e.Kind, Generation: commitGeneration(e), Key: e.Key, Offset: e.Offset, Count: e.Count}
+	return observe.Event{Action: e.Action, Op: e.Op, Term: e.Term, Kind: e.Kind, Generation: commitGeneration(e), Key: e.Key, Offset: e.Offset, Count: e.Count, Request: e.Request}
 }
 
 // commitGeneration returns the target generation if Commit event e is for a purge, and 0 otherwise.

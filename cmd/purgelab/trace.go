@@ -224,6 +224,9 @@ func printReport(w io.Writer, r traces.Report) error {
 	if r.Verdict == tlc.Pass {
 		fmt.Fprintf(w, "  %s\n", r.Replies)
 	}
+	if r.Verdict == tlc.Pass && len(r.Unchecked) > 0 {
+		fmt.Fprintf(w, "  not checked before version %d: %s\n", traces.RequestVersion, strings.Join(r.Unchecked, ", "))
+	}
 	for i, x := range r.Rejections {
 		// Later rejections usually follow from the first, so they are only summarized.
 		text := x.Explain(r.Trace)

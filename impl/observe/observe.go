@@ -4,8 +4,8 @@ package observe
 
 import "purgelab/model/op"
 
-// Event is one step of one replica. Unused fields are zero. All integers stay below 2^31, because
-// TLC's integers have 32 bits.
+// Event is one step of one replica. Unused fields are zero. All integers outside Request stay below
+// 2^31, because TLC's integers have 32 bits.
 type Event struct {
 	Time      int64        `json:"t"`         // simulated milliseconds
 	Replica   int          `json:"replica"`   // 1-based
@@ -22,9 +22,9 @@ type Event struct {
 	Key        string        `json:"key,omitempty"`
 	Offset     op.Offset     `json:"offset"` // bookmark value, cutoff, or base offset; -1 if a read found none
 	Count      int           `json:"count,omitempty"`
-	// Asks is the kind of request that a Commit carries, or 0. Traces omit it, because the
-	// specification does not distinguish a registration from other ops.
-	Asks op.Kind `json:"-"`
+	// Asks is the kind of request that a Commit carries, or 0. Traces have Kind and Request instead.
+	Asks    op.Kind `json:"-"`
+	Request Request `json:"request,omitzero"` // of a Commit
 
 	// In a Boot, Front is the highest op with data on disk, Last is the journal's last op, and
 	// Resetting is the generation of an unfinished reset. A journal write also sets Last.

@@ -3,6 +3,7 @@ package replica
 import (
 	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/session"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
@@ -58,8 +59,37 @@ func (t *tracer) commit(e *raftlog.Entry, c *command) {
 	if t.on() {
 		ev := requestEvent(observe.Commit, &c.Request)
 		ev.Op, ev.Term = e.Op, e.Term
+		ev.Request = describeRequest(e.Op, &c.Request)
+		ev.Request.Incarnation = t.eng.Facts().Incarnation
 		t.emit(ev)
 	}
+}
+
+// describeRequest returns what requestEvent omits of the request of op n.
+func describeRequest(n op.Number, q *op.Request) (r observe.Request) {
+	switch {
+	case q.Kind == op.Register:
+		return observe.Request{Does: observe.Register, Session: uint64(op.NewSession(q.Incarnation, n))}
+	case session.Idempotent(q):
+		b := q.Batch
+		return observe.Request{Producer: true, Session: uint64(b.Producer), Epoch: int(b.Epoch), Sequence: int64(b.Sequence), Resume: b.Resume}
+	case q.Session != 0:
+		r.Session, r.Sequence, r.Digest = uint64(q.Session), int64(q.Sequence), uint32(session.Fingerprint(q))
+	}
+	pollsAt := q.Kind == op.Poll && q.Strategy == op.AtOffset
+	if !q.Bare && (pollsAt || q.Kind == op.StoreBookmark || q.Kind == op.DeleteRecords) {
+		r.At = observe.Position{Position: q.At, Set: true}
+	}
+	if q.Expected != nil && (q.Kind == op.DeleteRecords || q.Kind == op.Purge) {
+		r.Expected = observe.Position{Position: *q.Expected, Set: true}
+	}
+	if q.Kind == op.Poll {
+		r.Does, r.Key, r.Strategy, r.Reset, r.Max = observe.Poll, q.Key.String(), q.Strategy.String(), q.Reset.String(), q.Max
+	}
+	if pollsAt {
+		r.Offset = q.At.Offset
+	}
+	return r
 }
 
 // answer emits the trace event for the reply that the client of a read got.

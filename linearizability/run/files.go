@@ -3,6 +3,7 @@ package run
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -149,7 +150,7 @@ func (r *Result) writeTrace(w io.Writer, replay string) error {
 		return err
 	}
 	if err := traces.NewWriter(w, traces.Header{
-		Version: traces.ReplyVersion, PurgeAck: r.Settings.PurgeAck,
+		Version: traces.RequestVersion, PurgeAck: r.Settings.PurgeAck, Sessions: cmp.Or(r.Settings.tuning()["sessions"], sessionTable(&r.Settings)),
 		Design: r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
 		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(),
 		Buffered: r.Settings.tuning()["write-buffer"] > 0, Stores: r.Settings.storeReplicas(), Events: events, Replay: replay, Settings: settings,
@@ -177,7 +178,7 @@ func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
 		return fromStart(r.spill.trace), r.spill.traceLen, nil
 	}
 	var b bytes.Buffer
-	t := traces.NewWriter(&b, traces.Header{})
+	t := traces.NewWriter(&b, traces.Header{Version: traces.RequestVersion})
 	for i := range r.Trace {
 		t.Observe(r.Trace[i])
 	}

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"slices"
 
 	"purgelab/impl/observe"
@@ -9,14 +10,27 @@ import (
 	"purgelab/traces"
 )
 
-// The simulator reports each reply as it leaves a machine, so a replica cannot keep one out of the trace. The reply
-// to a retry names the retry's op or none, so the tracer finds the op that had the effect.
+// The simulator reports each reply as it leaves a machine, so a replica cannot keep one out of the trace. A reply
+// that needed no op of its own names none, so the tracer finds the op that had the effect.
 
 // effects holds what the tracer knows of one partition's ops.
 type effects struct {
-	appends     map[op.Position]op.Number // by the generation and offset of the first message
-	purges      []purgeOp                 // in the order of their commits
-	incarnation []op.Incarnation          // by replica, as in its last event
+	appends     map[appended]op.Number
+	resets      bool             // replicas have purged on their own, and so may differ in their offsets
+	purges      []purgeOp        // in the order of their commits
+	incarnation []op.Incarnation // by replica, as in its last event
+}
+
+// appended is where the first message of an append is on a replica. Replica 0 stands for the last one to apply it.
+type appended struct {
+	replica    int
+	generation op.Generation
+	offset     op.Offset
+}
+
+// appendAt returns the op that has appended at a replica's position, or 0.
+func (x *effects) appendAt(replica int, at op.Position) op.Number {
+	return cmp.Or(x.appends[appended{replica, at.Generation, at.Offset}], x.appends[appended{0, at.Generation, at.Offset}])
 }
 
 type purgeOp struct {
@@ -32,9 +46,14 @@ func (x *effects) follow(e *observe.Event) {
 	switch {
 	case e.Action == traces.Materialize && e.Kind == "append":
 		if x.appends == nil {
-			x.appends = map[op.Position]op.Number{}
+			x.appends = map[appended]op.Number{}
 		}
-		x.appends[op.Position{Generation: e.Generation, Offset: e.Offset}] = e.Op
+		x.appends[appended{0, e.Generation, e.Offset}] = e.Op
+		if x.resets {
+			x.appends[appended{e.Replica, e.Generation, e.Offset}] = e.Op
+		}
+	case e.Action == traces.ResetRecord:
+		x.resets = true
 	case e.Action == traces.Commit && e.Kind == "purge":
 		x.purges = append(x.purges, purgeOp{e.Op, e.Generation})
 	}
@@ -76,9 +95,7 @@ func (t *tracer) Replied(r sim.Reply) {
 		e.Kind = "other"
 	case q.Kind == op.Append:
 		e.Kind, e.Generation, e.Offset, e.Count = "append", at.Generation, at.Offset, len(q.Payloads)
-		if n, ok := x.appends[op.Position{Generation: at.Generation, Offset: at.Offset}]; ok {
-			e.Op = n
-		}
+		e.Op = cmp.Or(r.Op, x.appendAt(r.Replica, at))
 	case q.Kind == op.StoreBookmark:
 		e.Kind, e.Key = "store", q.Key.String()
 	case q.Kind == op.DeleteBookmark:

@@ -42,7 +42,7 @@ func stream(ctx context.Context, s Settings, dir string) (*Result, error) {
 		}
 		os.Remove((*f).Name()) // unlink now, if the OS allows, so a killed run leaves no file
 	}
-	sp.events = traces.NewWriter(sp.trace, traces.Header{})
+	sp.events = traces.NewWriter(sp.trace, traces.Header{Version: traces.RequestVersion})
 	m, err := simulateTo(ctx, &s, nil, sp)
 	if err != nil {
 		return nil, errors.Join(err, sp.close())

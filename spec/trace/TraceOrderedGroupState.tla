@@ -1,7 +1,7 @@
 ----------------------- MODULE TraceOrderedGroupState -----------------------
 (* The variables of TraceOrderedGroup, and their values at the beginning of each
    part of a piece. *)
-EXTENDS TransferGroup, TraceGroupRules, TraceData, TraceShortcut, TLC
+EXTENDS TransferGroup, TraceGroupRules, TraceRequests, TraceData, TraceShortcut, TLC
 
 VARIABLES
     piece, cursor,

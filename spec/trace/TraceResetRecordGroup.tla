@@ -14,7 +14,7 @@
    previous state, and its replay is left out of the events. A snapshot of an op
    is the sender's state after that op in its current generation, which
    pastStates records. *)
-EXTENDS TransferResetGroup, TraceGroupRules, TraceData, TraceShortcut, TLC
+EXTENDS TransferResetGroup, TraceGroupRules, TraceRequests, TraceData, TraceShortcut, TLC
 
 VARIABLES
     piece, cursor,
@@ -159,6 +159,24 @@ EffectAllowed(f, o) ==
                                /\ E.o = (IF o.o = -1 THEN end ELSE o.o)
          [] E.k = "other"   -> o.k # "append"
 
+(* The request of each op, and the op whose execution answers op n; see TraceRequests. *)
+AskedOps    == TraceAsked[piece][1]
+AnswerOf(n) == TraceDecided[piece][1][n].by
+
+(* The outcome of request q on a replica in state f. *)
+OutcomeOn(f, q) ==
+    OutcomeOf([applied |-> f.applied, gen |-> f.gen, settled |-> f.gen, start |-> f.start, end |-> Len(f.msgs),
+               bm |-> [k \in TraceKeys \cup {q.key} |-> [op |-> 0, o |-> IF k \in TraceKeys THEN f.bm[k] ELSE -1]]],
+              q, {})
+
+(* The outcome that the event's op must have on its replica, which applies it next. *)
+NextOutcome ==
+    IF AnswerOf(E.op) # E.op THEN RefusedOutcome
+    ELSE OutcomeOn(rep[E.r], [AskedOps[E.op] EXCEPT !.got = IF E.k = "store" THEN E.o ELSE -1])
+
+(* An older trace shows too little to decide an op. *)
+AppliesAsDecided == AskedOps[E.op].seen = "whole" => EffectMatches(E, NextOutcome.e)
+
 TakeCommit ==
     /\ IsEvent("Commit")
     /\ E.op = commit + 1
@@ -179,6 +197,7 @@ TakeMaterialize ==
     /\ E.op > rep[E.r].floor
     /\ EffectAllowed(rep[E.r], Op(E.op))
     /\ Apply(E.r)
+    /\ AppliesAsDecided
     /\ StateAndGenMatch
     /\ pastStates' = [pastStates EXCEPT ![E.r].list = Append(@, rep'[E.r])]
     /\ UNCHANGED <<transfer, offers>>
@@ -293,13 +312,45 @@ TakeDropTransfer ==
     /\ UNCHANGED <<pastStates, offers>>
     /\ UnchangedTerm
 
-(* A purge is no op in this design, so a replica acknowledges it after its own reset.
-   What an op does depends on each replica's floor, so only the reply's time is checked. *)
+(* pastStates has the state in which the event's replica applies op n. It has none
+   for an op that a purge has overtaken or removed, or that came in a snapshot. *)
+HasStateBefore(n) == n - pastStates[E.r].n \in 1 .. Len(pastStates[E.r].list) + 1
+PastOutcome(n)    == OutcomeOn(TraceSnapshot(E.r, n - 1).f, AskedOps[n])
+
+(* The replica has applied op n, and that changed nothing. *)
+LeftUnchanged(n) ==
+    LET Contents(f) == <<f.start, Len(f.msgs), f.bm>>
+    IN HasStateBefore(n + 1) /\ Contents(TraceSnapshot(E.r, n).f) = Contents(TraceSnapshot(E.r, n - 1).f)
+
+(* The reply is the one that its op must get on this replica. *)
+ReplyIsDecidedHere ==
+    LET q == AskedOps[E.op]
+        by == AnswerOf(E.op)
+    IN IF by = 0 THEN E.k = "other"
+       ELSE IF ~HasStateBefore(by) THEN E.k = "other" \/ ReplyNames(E, q)
+       ELSE IF E.k = "other" THEN ~PastOutcome(by).ok
+       ELSE ReplyReports(E, q, PastOutcome(by))
+
+(* In an older trace, an op without effect may be refused, or be a retry of any
+   equal request. The reply to an append may name another replica's op. *)
+OlderReplyFits ==
+    LET q == AskedOps[E.op]
+        e == PastOutcome(E.op).e
+        before == TraceSnapshot(E.r, E.op - 1).f
+        skipped == /\ LeftUnchanged(E.op) /\ e.k # "none"
+                   /\ e.k = "store" => before.bm[e.key] # e.o
+    IN IF E.k = "append" \/ ~HasStateBefore(E.op + 1) \/ ~HasStateBefore(E.op) THEN TRUE
+       ELSE IF E.k = "other" THEN LeftUnchanged(E.op)
+       ELSE \/ ~skipped /\ ReplyIsDecidedHere
+            \/ LeftUnchanged(E.op) /\ ReplyNames(E, q) /\ \E n \in 1 .. E.op - 1 : SameRequest(AskedOps[n], q)
+
+(* A purge is no op in this design, so a replica acknowledges it after its own reset. *)
 TakeReply ==
     /\ IsEvent("Reply")
     /\ CASE E.k = "accepted" -> TracePolicies[piece].accepts
          [] E.k = "purge" -> rep[E.r].gen >= E.g
-         [] OTHER -> E.op \in 1 .. commit
+         [] OTHER -> /\ E.op \in 1 .. commit
+                     /\ (IF AskedOps[E.op].seen = "whole" THEN ReplyIsDecidedHere ELSE OlderReplyFits) = TRUE
     /\ UNCHANGED vars
     /\ UnchangedTerm
 
@@ -363,6 +414,15 @@ Enabled ==
        \cup If(ENABLED CommitInstall(Replica, pull[Replica].n), "CommitInstall")
        \cup If(ENABLED DropTransfer(Replica), "DropTransfer")
 
+(* For a rejected reply, or an op that is not applied as decided, the decision. *)
+Contradicted ==
+    LET by == AnswerOf(E.op)
+        With(x) == DecisionShown(AskedOps[E.op], by, x)
+    IN IF ~(cursor <= Len(Events) /\ E.a \in {"Materialize", "Reply"} /\ E.op \in 1 .. commit) THEN <<>>
+       ELSE IF E.a = "Reply" THEN With(IF HasStateBefore(by) THEN PastOutcome(by) ELSE RefusedOutcome)
+       ELSE IF E.op = rep[E.r].applied + 1 /\ E.op > rep[E.r].floor /\ ~AppliesAsDecided THEN With(NextOutcome)
+       ELSE <<>>
+
 (* Replaces Consumed when a rejected piece is run again. It prints each state
    from step TraceFrom on, with its enabled actions; the last one is the state
    before the rejected event. The field names appear in the validation
@@ -379,6 +439,6 @@ Told ==
                        boundary |-> rep[Replica].floor, start |-> rep[Replica].start,
                        end |-> Len(rep[Replica].msgs),
                        bm |-> [k \in TraceKeys |-> [o |-> rep[Replica].bm[k]]]],
-              next |-> Op(rep[Replica].applied + 1)],
+              next |-> Op(rep[Replica].applied + 1)] @@ Contradicted,
              Enabled>>)
 =============================================================================

@@ -1,0 +1,199 @@
+---------------------------- MODULE TraceRequests ----------------------------
+(* Decides what each committed request does, and how it is answered. A replica's
+   own report of an effect is only compared with that decision.
+
+   The session table admits a request, or finds that it is a retry or out of
+   sequence. An admitted request whose position and condition hold has the effect
+   that Effects gives it. docs/contract.md states the same rules.
+
+   TraceAsked has, for each piece and incarnation, the request of each op:
+
+     k, key, o, n, g   its kind, bookmark, offset, count and generation
+     inc               the incarnation that first committed it
+     numbered          "no", or by a "session" or a "producer"
+     s, seq, digest    that session or producer, its sequence, and the request's hash
+     epoch, resumes    of a producer
+     ai, ag            the incarnation and generation of o; ai is -1 if o is bare
+     ei, eg, eo        the position that it expects; ei is -1 without a condition
+     from, reset       the strategies of a poll
+     got               the bookmark that the first replica stored for a poll, or -1
+     seen              "whole" if the trace has all these fields. A trace before
+                       version 4 has only the first row. There it says whether the op
+                       was applied with an "effect", with "none", or "never". *)
+EXTENDS TraceData, FiniteSets
+
+Fx == INSTANCE Effects WITH Keys <- TraceKeys, Sessions <- {}, NoSession <- "nobody",
+                            Numbering <- "restart", TableSize <- 0
+
+-----------------------------------------------------------------------------
+(* Admission. The table maps a session or producer to the op that last `used` it,
+   its `epoch`, and the ops of its `recent` requests. A session has at most one,
+   and a producer has one for each batch that may be in flight. *)
+BatchesInFlight == 5
+LastSequence    == 2147483647
+
+SameRequest(p, q) == <<p.k, p.key, p.o, p.n, p.g, p.digest>> = <<q.k, q.key, q.o, q.n, q.g, q.digest>>
+
+(* A producer numbers its messages, and 0 follows the last sequence. *)
+SequenceAfter(p) == IF p.seq > LastSequence - p.n THEN p.seq - (LastSequence - p.n) - 1 ELSE p.seq + p.n
+
+SessionAdmits(entry, asked, n) ==
+    LET q == asked[n]
+        p == asked[entry.recent[1]]
+    IN CASE entry.recent = <<>> -> IF q.seq > 0 THEN n ELSE 0
+         [] OTHER -> IF q.seq > p.seq THEN n
+                     ELSE IF q.seq = p.seq /\ SameRequest(p, q) THEN entry.recent[1] ELSE 0
+
+ProducerAdmits(entry, asked, n) ==
+    LET q == asked[n]
+        originals == {j \in DOMAIN entry.recent : asked[entry.recent[j]].seq = q.seq /\ asked[entry.recent[j]].n = q.n}
+    IN IF q.epoch < entry.epoch THEN 0
+       ELSE IF q.epoch > entry.epoch THEN (IF q.seq = 0 THEN n ELSE 0)
+       ELSE IF originals # {} THEN entry.recent[CHOOSE j \in originals : TRUE]
+       ELSE IF q.seq = SequenceAfter(asked[entry.recent[Len(entry.recent)]]) THEN n ELSE 0
+
+(* The op whose execution answers op n: n itself, the original of a retry, or 0
+   if the table refuses the request. *)
+AnsweredBy(table, asked, n) ==
+    LET q == asked[n]
+    IN IF q.numbered = "no" \/ q.k = "register" THEN n
+       ELSE IF q.s \notin DOMAIN table
+       THEN (IF q.numbered = "producer" /\ (q.seq = 0 \/ q.resumes) THEN n ELSE 0)
+       ELSE IF q.numbered = "producer" THEN ProducerAdmits(table[q.s], asked, n)
+       ELSE SessionAdmits(table[q.s], asked, n)
+
+(* A full table evicts its least recently used entry. A limit of 0 is none. *)
+TableWithRoom(table, limit) ==
+    IF limit = 0 \/ Cardinality(DOMAIN table) < limit THEN table
+    ELSE LET oldest == CHOOSE s \in DOMAIN table : \A t \in DOMAIN table : table[s].used <= table[t].used
+         IN [s \in DOMAIN table \ {oldest} |-> table[s]]
+
+(* The table after it has admitted request q as op n. *)
+TableAfter(table, q, n, limit) ==
+    LET held == q.s \in DOMAIN table
+        kept == IF held /\ q.numbered = "producer" /\ table[q.s].epoch = q.epoch THEN table[q.s].recent ELSE <<>>
+        recent == IF q.k = "register" THEN <<>>
+                  ELSE Append(IF Len(kept) < BatchesInFlight THEN kept ELSE Tail(kept), n)
+        entry == [used |-> n, epoch |-> q.epoch, recent |-> recent]
+    IN IF q.numbered = "no" THEN table
+       ELSE IF held THEN [table EXCEPT ![q.s] = entry]
+       ELSE (q.s :> entry) @@ TableWithRoom(table, limit)
+
+-----------------------------------------------------------------------------
+(* Execution. An outcome has the effect e, whether the reply is `ok`, and the
+   generation g and offset o that it reports. *)
+RefusedOutcome == [e |-> Fx!NoEffect, ok |-> FALSE, g |-> 0, o |-> 0]
+
+(* The message at q's position is still in incarnation i. Each element of `starts`
+   says that incarnation inc matches incarnation i below offset o of generation g. *)
+RECURSIVE SurvivesInto(_, _, _)
+SurvivesInto(q, i, starts) ==
+    \/ q.ai = i
+    \/ \E x \in starts : /\ x.inc = i /\ x.i < i /\ x.i >= q.ai
+                         /\ x.g = q.ag /\ x.o > q.o
+                         /\ SurvivesInto(q, x.i, starts)
+
+PositionHolds(m, q, starts) == q.ai = -1 \/ (q.ag = m.gen /\ SurvivesInto(q, q.inc, starts))
+ConditionHolds(m, q)        == q.ei = -1 \/ <<q.ei, q.eg, q.eo>> = <<q.inc, m.gen, m.end>>
+
+(* The bookmark that a poll stores, or -1. It never lowers one. Traces omit
+   timestamps, so a poll at a timestamp may end at any message. *)
+AutoCommitted(m, q) ==
+    LET after == m.bm[q.key].o + 1
+        from == CASE q.from = "next"   -> IF after >= m.start THEN after
+                                          ELSE IF after = 0 \/ q.reset = "earliest" THEN m.start ELSE m.end
+                  [] q.from = "offset" -> IF q.o >= m.start THEN q.o ELSE m.end
+                  [] q.from = "first"  -> m.start
+                  [] q.from = "last"   -> Fx!Max(m.start, m.end - q.n)
+        through == IF q.from = "timestamp" THEN q.got
+                   ELSE IF from < m.end THEN from + Fx!Min(q.n, m.end - from) - 1 ELSE -1
+    IN IF through >= Fx!Max(after, m.start) /\ through < m.end THEN through ELSE -1
+
+(* The outcome of the admitted request q in state m, which is as in Effects. *)
+OutcomeOf(m, q, starts) ==
+    LET Of(e) == [e |-> e, ok |-> e.k # "none", g |-> m.gen, o |-> m.end]
+        Store(o) == IF o < 0 THEN RefusedOutcome ELSE Of(Fx!EffectOf(m, Fx!StoreOp(q.key, -1, o)))
+    IN IF q.k = "purge"
+       THEN IF q.g > m.settled /\ ConditionHolds(m, q) THEN [Of(Fx!PurgeOp(q.g)) EXCEPT !.g = q.g]
+            ELSE [Of(Fx!EffectOf(m, Fx!SettleOp(q.g))) EXCEPT !.ok = m.gen >= q.g]
+       ELSE IF ~PositionHolds(m, q, starts) \/ ~ConditionHolds(m, q) THEN RefusedOutcome
+       ELSE CASE q.k = "append"  -> Of(Fx!EffectOf(m, Fx!AppendOp("nobody", q.n)))
+              [] q.k = "store"   -> Store(q.o)
+              [] q.k = "poll"    -> Store(AutoCommitted(m, q))
+              [] q.k = "delete"  -> Of(Fx!EffectOf(m, Fx!DeleteOp(q.key)))
+              [] q.k = "advance" -> LET e == Fx!EffectOf(m, Fx!AdvanceOp(q.o))
+                                    IN [Of(e) EXCEPT !.ok = q.o <= m.end, !.o = Fx!After(m, 0, e).start]
+              [] OTHER           -> RefusedOutcome
+
+(* Decides op n in state s, which has the partition's state m and the table. An
+   older trace does not show why an op had no effect, so it is believed. *)
+DecideOp(s, asked, n, p) ==
+    LET q == asked[n]
+        by == AnsweredBy(s.table, asked, n)
+        own == OutcomeOf(s.m, q, TraceLineage[p])
+        x == IF by # n THEN RefusedOutcome
+             ELSE IF q.seen # "none" \/ own.e.k = "none" THEN own
+             ELSE IF q.k = "purge" THEN [RefusedOutcome EXCEPT !.e = Fx!SettleOp(q.g)] ELSE RefusedOutcome
+    IN [m |-> IF x.e.k = "purge" THEN [Fx!FreshState(n, q.g, q.g) EXCEPT !.bm = [k \in DOMAIN s.m.bm |-> Fx!NoBookmark]]
+              ELSE Fx!After(s.m, n, x.e),
+        table |-> IF by = n THEN TableAfter(s.table, q, n, TracePolicies[p].sessions) ELSE s.table,
+        out |-> <<[by |-> by, e |-> x.e, ok |-> x.ok, g |-> x.g, o |-> x.o]>>]
+
+(* Decides ops i to j, split in halves to keep the recursion shallow. The sets
+   make TLC evaluate each half once. *)
+RECURSIVE DecideOps(_, _, _, _, _)
+DecideOps(s, asked, i, j, p) ==
+    IF i = j THEN DecideOp(s, asked, i, p)
+    ELSE LET half == (i + j) \div 2
+         IN CHOOSE r \in UNION {{[b EXCEPT !.out = a.out \o @] : b \in {DecideOps(a, asked, half + 1, j, p)}} :
+                                a \in {DecideOps(s, asked, i, half, p)}} : TRUE
+
+DecideLog(asked, p) ==
+    LET keys == TraceKeys \cup {asked[n].key : n \in DOMAIN asked}
+        m == [Fx!FreshState(0, 0, 0) EXCEPT !.bm = [k \in keys |-> Fx!NoBookmark]]
+    IN DecideOps([m |-> m, table |-> <<>>], asked, 1, Len(asked), p).out
+
+(* For each piece, incarnation and op: its outcome, and in `by` what AnsweredBy
+   gives. Under reset-record only `by` is the same on all replicas. *)
+TraceDecided ==
+    [p \in DOMAIN TraceAsked |-> [i \in DOMAIN TraceAsked[p] |-> DecideLog(TraceAsked[p][i], p)] \o <<>>] \o <<>>
+
+-----------------------------------------------------------------------------
+(* Effect f is the one that event e reports. *)
+EffectMatches(e, f) ==
+    CASE e.k = "append"  -> f = [k |-> "append", base |-> e.o, n |-> e.n]
+      [] e.k = "store"   -> f = [k |-> "store", key |-> e.key, o |-> e.o]
+      [] e.k = "delete"  -> f = [k |-> "delete", key |-> e.key]
+      [] e.k = "advance" -> f = [k |-> "advance", o |-> e.o]
+      [] e.k = "other"   -> f = Fx!NoEffect
+
+(* Reply e acknowledges a request such as q. *)
+ReplyNames(e, q) ==
+    /\ e.k = q.k
+    /\ e.k = "append" => e.n = q.n
+    /\ e.k \in {"store", "delete"} => e.key = q.key
+
+(* Reply e acknowledges request q with outcome x. A purge is also done if a later
+   one is. *)
+ReplyReports(e, q, x) ==
+    /\ ReplyNames(e, q)
+    /\ CASE e.k = "append"  -> x.ok /\ e.g = x.g /\ e.o = x.o
+         [] e.k = "advance" -> x.ok /\ e.o = x.o
+         [] e.k = "purge"   -> e.g <= q.g /\ e.g <= x.g
+         [] OTHER           -> x.ok
+
+(* Reply e is the one that its op must get. In an older trace, an op without
+   effect may be refused by its session, or be a retry of any equal request. *)
+ReplyIsDecided(e, asked, decided) ==
+    LET q == asked[e.op]
+        by == decided[e.op].by
+        unsure == q.seen \in {"none", "never"}
+    IN IF e.k = "other" THEN unsure \/ by = 0 \/ ~decided[by].ok
+       ELSE \/ by # 0 /\ ReplyReports(e, q, decided[by])
+            \/ unsure /\ \E n \in 1 .. e.op - 1 : SameRequest(asked[n], q) /\ ReplyReports(e, q, decided[n])
+
+(* The fields of a rejection's report, for op n with request q and outcome x. *)
+DecisionShown(q, by, x) ==
+    [asked |-> [k |-> q.k, key |-> q.key, o |-> q.o, n |-> q.n, g |-> q.g],
+     decided |-> [by |-> by, ok |-> x.ok, g |-> x.g, o |-> x.o], does |-> x.e]
+=============================================================================
