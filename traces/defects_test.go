@@ -42,7 +42,7 @@ var shown = []shownDefect{
 	{"ordered", "stale-auto-commit", "BookmarkBound", "", "is not below the end offset 0"},
 	{"ordered", "duplicate-purge-wipes", "RetryIdempotent", "", "is already settled"},
 	{"advance", "delete-moves-bookmarks", "HistoryAgreement", "", "the replica holds"},
-	{"advance", "start-not-replayed", "HistoryAgreement", observe.Materialize, "must take effect as an advance to offset"},
+	{"advance", "start-not-replayed", "HistoryAgreement", observe.Materialize, `does not match the agreed log, which has an advance to offset`},
 	{"advance", "start-not-stored", "Linearizable", observe.Materialize, "must take effect as an advance to offset"},
 	{"reset-record", "bookmark-no-dirsync", "NoResurrectedBookmark", observe.Boot, "bookmarks, but the disk holds 0"},
 	{"reset-record", "commit-during-cleanup", "HeldCommits", observe.Materialize, "changes during the bookmark cleanup"},

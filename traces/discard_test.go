@@ -23,7 +23,7 @@ func withDiscard(t *testing.T, design string) (tr *traces.Trace, discard, checkp
 		discard = slices.IndexFunc(tr.Lines, func(l traces.Line) bool { return l.Action == observe.Discard })
 		var next []int
 		for i := discard + 1; discard >= 0 && i < len(tr.Lines); i++ {
-			if l := &tr.Lines[i]; l.Replica == tr.Lines[discard].Replica && l.Action != traces.Compact && l.Action != traces.Commit {
+			if l := &tr.Lines[i]; l.Replica == tr.Lines[discard].Replica && l.Action != traces.Compact && l.Action != traces.Commit && l.Action != observe.JournalSync {
 				next = append(next, i)
 			}
 		}

@@ -61,7 +61,7 @@
 // incarnation, unless a Shutdown came first; a new member leads only after the changes that make it
 // a voter; a change leaves the same number of voters everywhere; and no replica of an ended
 // incarnation leads, commits or answers. TraceGroupRules.tla adds the rules for terms, leaders
-// and replies.
+// and replies, and TraceJournals.tla those for fsyncs and skips.
 //
 // A snapshot that a replica receives may match any replica's offer, because all snapshots that end
 // at the same op are equal. The sender has applied exactly what it knows to be committed.

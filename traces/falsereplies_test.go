@@ -60,6 +60,7 @@ const (
 	refusedWithEffect = "refused-with-effect"
 	effectEarly       = "effect-before-commit"
 	replyEarly        = "reply-before-commit"
+	replyUnsynced     = "reply-before-fsync"
 	overtaken         = "effect-after-later-write"
 	twice             = "effect-twice"
 	wrong             = "wrong-" // and the name of a field
@@ -75,6 +76,7 @@ var allowedCells = []struct{ pattern, words string }{
 	{"*/register/*/" + replyEarly, registerUnheard},
 	{"reset-record/purge/" + noReply + "/" + withoutEffect, purgeWithoutOp},
 	{"reset-record/purge/" + noReply + "/" + refusedWithEffect, planeOmitted},
+	{"reset-record/purge/*/" + replyUnsynced, planeOmitted},
 	{"reset-record/purge/*/" + effectEarly, planeOmitted},
 }
 
@@ -137,7 +139,7 @@ func falsities(d *design, write, situation string) []string {
 		}
 	}
 	slices.Sort(list)
-	return append(list, replyEarly)
+	return append(list, replyEarly, replyUnsynced)
 }
 
 func (c cell) request() observe.Event {
@@ -183,6 +185,9 @@ func (c cell) play(falsify bool) *mockBroker {
 	if lies(effectEarly) && n != 0 {
 		commit := b.events[committed]
 		b.events = append(slices.Delete(b.events, committed, committed+1), commit)
+	}
+	if lies(replyUnsynced) && n != 0 { // by the follower
+		b.events = slices.Delete(b.events, committed-1, committed)
 	}
 	if lies(twice) && (c.situation != retried || c.write == operation.Register) {
 		b.apply(n, q, true)

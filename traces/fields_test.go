@@ -19,6 +19,7 @@ var unread = map[string]struct{ fields, why string }{
 	"* RefuseTransfer":      {"kind", "a replica may refuse a snapshot for any reason"},
 	"* NewIncarnation":      {"key", "it is read as a position, in three fields"},
 	"* Reply":               {"applied start end", "they can only be 0"},
+	"* JournalSync":         {state, "it reports no state"},
 	"* NoReply":             {"op " + state, "it only shows that no Reply is omitted"},
 	"* PurgeDuplicate":      {"kind", "it can only be \"other\""},
 	"advance Boot":          {"kind", "it can only be \"none\""},

@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// A mockBroker writes the trace of a group of three in which replica 1 applies what it is told to. The states in its events
+// A mockBroker writes the trace of a group of three in which replica 1 applies what it is told to, and replica 2 only fsyncs. The states in its events
 // follow from the effects, so a false effect is the only fault of its trace.
 type mockBroker struct {
 	design     *design
@@ -34,6 +34,7 @@ func newMockBroker(d *design) *mockBroker {
 		boot.Last = firstOp
 	}
 	b.emit(boot)
+	b.emitAt(2, boot)
 	b.emit(observe.Event{Action: Serve})
 	b.run(registration(mockSession))
 	b.refill(6)
@@ -60,9 +61,11 @@ func (b *mockBroker) settle(q observe.Event, takesEffect bool) {
 	b.loseReply(n, q)
 }
 
-func (b *mockBroker) emit(e observe.Event) {
-	e.Replica = 1
-	if !concernsReply(e.Action) {
+func (b *mockBroker) emit(e observe.Event) { b.emitAt(1, e) }
+
+func (b *mockBroker) emitAt(replica int, e observe.Event) {
+	e.Replica = replica
+	if !e.Action.Stateless() {
 		e.Applied, e.Start, e.End = b.applied, b.start, b.end
 		if e.Generation == 0 {
 			e.Generation = b.generation
@@ -79,6 +82,9 @@ func (b *mockBroker) commit(q observe.Event) op.Number {
 	q.Action, q.Op, q.Term = Commit, b.applied+1, 1
 	if b.design.resets {
 		b.emit(observe.Event{Action: Journal, Op: q.Op, Last: q.Op})
+	}
+	for replica := 1; replica <= 2; replica++ {
+		b.emitAt(replica, observe.Event{Action: observe.JournalSync, Op: q.Op, Term: q.Term})
 	}
 	b.emit(q)
 	return q.Op

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
 	"purgelab/traces"
@@ -186,7 +187,14 @@ func TestMutations(t *testing.T) {
 	// Each kind of mutation has its own generator, so a short run is a prefix of a long one.
 	draws := func(kind uint64, change func(*text, *rand.Rand) mutant) func() mutant {
 		r := rand.New(rand.NewPCG(1, kind))
-		return func() mutant { return change(&texts[r.IntN(len(texts))], r) }
+		return func() mutant {
+			for {
+				// Only a majority's fsyncs matter, so most are redundant. TestJournalsAreChecked changes the others.
+				if m := change(&texts[r.IntN(len(texts))], r); !strings.Contains(m.what, string(observe.JournalSync)) {
+					return m
+				}
+			}
+		}
 	}
 	field := draws(0, func(x *text, r *rand.Rand) mutant { return x.field(t, r) })
 	others := []func() mutant{

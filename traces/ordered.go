@@ -65,6 +65,8 @@ var materializeFailsRule = Rule{Action: MaterializeFails, Needs: words("op"), Gr
 // each must have. These events are validated against the specification of the whole replica group.
 // The purge designs "ordered" and "advance" share the list.
 var groupRules = []Rule{
+	journalSyncRule,
+	skipRule,
 	{Action: Rejoin,
 		Group: words("r g ap st en"),
 		Spec:  "OrderedGroup!Rejoin", Code: "impl/replica: Open"},

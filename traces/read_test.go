@@ -87,7 +87,7 @@ func TestRoundTrip(t *testing.T) {
 			events = append(events, legal(d.rules[i%len(d.rules)], e, i))
 		}
 		var buf bytes.Buffer
-		w := NewWriter(&buf, Header{Version: ReplyVersion, Design: d.name, Replicas: 3, Partitions: 2, Settings: []byte(`{"seed":7}`)})
+		w := NewWriter(&buf, Header{Version: RequestVersion, Design: d.name, Replicas: 3, Partitions: 2, Settings: []byte(`{"seed":7}`)})
 		for _, e := range events {
 			w.Observe(e)
 			if e.Action == Commit {
@@ -114,7 +114,7 @@ func legal(r Rule, e observe.Event, i int) observe.Event {
 		Time: int64(i), Replica: i%3 + 1, Partition: e.Partition % 2, Action: r.Action, Generation: e.Generation%9 + 1,
 		Applied: e.Applied % 1000, Start: 1, End: 2,
 	}
-	if r.leavesDown() || concernsReply(r.Action) {
+	if r.leavesDown() || r.Action.Stateless() {
 		out.Generation, out.Applied, out.Start, out.End = 0, 0, 0, 0
 	}
 	for _, name := range append(append([]string{}, r.Needs...), r.May...) {

@@ -1,6 +1,7 @@
 package traces
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -71,7 +72,7 @@ func (j *traceModule) explain(s step, state tlc.Value) string {
 	if s.Action == Reply {
 		return replyReason(s, specState{state})
 	}
-	why := decisionReason(s, specState{state})
+	why := cmp.Or(journalReason(s, specState{state}), decisionReason(s, specState{state}))
 	if why == "" {
 		why = j.reason(s, specState{state})
 	}

@@ -134,6 +134,8 @@ func replyReason(s step, f specState) string {
 		return fmt.Sprintf(removal+"the replica is at generation %d", s.Generation, f.number("now", "gen"))
 	case s.Kind == "purge" && s.Op == 0:
 		return fmt.Sprintf(removal+"no such purge is committed (the last committed op is %d)", s.Generation, commit)
+	case s.Op == 0 && s.Kind == "other":
+		return "the reply is a refusal, but names no op"
 	case s.Op == 0:
 		return fmt.Sprintf("the reply acknowledges %s that is not committed (the last committed op is %d)", requestText(s), commit)
 	case int64(s.Op) > commit:

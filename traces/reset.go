@@ -45,6 +45,7 @@ var resetRecord = design{
 		{Action: Journal, Needs: words("op last"),
 			Local: words("op does u n g ap st en"),
 			Spec:  "ResetRecord!Journal", Code: "impl/replica: consensusStage"},
+		journalSyncRule,
 		materializeFailsRule,
 		{Action: Materialize, Needs: words("op kind"), May: words("offset count key"), Kinds: effectKinds,
 			Local: words("op k key o n ap st en g"), Group: words("r op k key o n ap st en g"),

@@ -81,10 +81,10 @@ func (h Header) check(e observe.Event) error {
 	if !ok {
 		return fmt.Errorf("unknown action %q; the design %s has %s", e.Action, d.name, d.actionNames())
 	}
-	if concernsReply(e.Action) && h.Version < ReplyVersion {
-		return fmt.Errorf("%s needs version %d in the header", e.Action, ReplyVersion)
+	if h.Version < firstVersion(e.Action) {
+		return fmt.Errorf("%s needs version %d in the header", e.Action, firstVersion(e.Action))
 	}
-	if concernsReply(e.Action) && (e.Applied != 0 || e.Start != 0 || e.End != 0) {
+	if e.Action.Stateless() && (e.Applied != 0 || e.Start != 0 || e.End != 0) {
 		return fmt.Errorf("%s has applied=%d start=%d end=%d, but all must be 0 because it reports no state", e.Action, e.Applied, e.Start, e.End)
 	}
 	for _, f := range fieldsOf(e) {

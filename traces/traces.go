@@ -22,7 +22,7 @@ const ExactVersion = 2
 const ReplyVersion = 3
 
 // RequestVersion is the version of the simulator's traces. A Commit has its whole request, so that the specification
-// decides what it does.
+// decides what it does. It also adds the events JournalSync and Skip.
 const RequestVersion = 4
 
 // Header is the first line of a trace.

@@ -53,7 +53,7 @@ var unnoticed = []struct {
 func next(some ...observe.Action) func(*mutant) bool {
 	return func(m *mutant) bool {
 		for _, e := range m.in.said[m.at+1:] {
-			if e["replica"] == m.in.said[m.at]["replica"] {
+			if e["replica"] == m.in.said[m.at]["replica"] && e["action"] != string(observe.JournalSync) {
 				return slices.Contains(some, observe.Action(fmt.Sprint(e["action"])))
 			}
 		}

@@ -145,7 +145,7 @@ func (h Header) unchecked() []string {
 	if h.Version >= RequestVersion {
 		return nil
 	}
-	return []string{"why a request had no effect"}
+	return []string{"why a request had no effect", "fsyncs of the journal", "skips on a full disk"}
 }
 
 // conclude sets a trace's verdict from the results for its replicas and replica groups.

@@ -71,6 +71,9 @@ func (t *Writer) Observe(e observe.Event) {
 		maps.DeleteFunc(t.seen, func(c committed, _ observe.Event) bool { return c.partition == e.Partition && c.op > e.Op })
 	}
 	if t.version < RequestVersion {
+		if firstVersion(e.Action) == RequestVersion {
+			return
+		}
 		e.Request = observe.Request{}
 	}
 	if e.Action == Commit {

@@ -125,7 +125,8 @@ func TestInputDirectoryOfAnEarlierRevision(t *testing.T) {
 	require.Equal(t, history+contract, fileText(t, run.HistoryFile))
 	// The run stores no bookmark, which version 2 of the trace reports as -1.
 	trace = regexp.MustCompile(`("get-bookmark".*"offset"):0`).ReplaceAllString(trace, "$1:-1")
-	// Version 3 adds the reply to the run's only write.
-	trace = strings.NewReplacer(`"version":1`, `"version":3`, `"events":23`, `"purgeAck":"applied","events":24`).Replace(trace)
-	require.Equal(t, trace, regexp.MustCompile(`.*"action":"Reply".*\n`).ReplaceAllString(fileText(t, run.TraceFile), ""))
+	// Version 3 adds the reply to the run's only write, and version 4 the requests and the journal's fsyncs.
+	trace = strings.NewReplacer(`"version":1`, `"version":4`, `"events":23,`, `"purgeAck":"applied","sessions":256,`).Replace(trace)
+	added := regexp.MustCompile(`.*"action":"(Reply|JournalSync)".*\n|"request":\{.*?\},|"events":\d+,`)
+	require.Equal(t, trace, added.ReplaceAllString(fileText(t, run.TraceFile), ""))
 }

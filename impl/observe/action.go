@@ -18,6 +18,15 @@ const (
 	NoReply          Action = "NoReply"          // a write never gets one
 )
 
+// The steps that only a JournalSink receives.
+const (
+	JournalSync Action = "JournalSync" // the journal is durable up to an op
+	Skip        Action = "Skip"        // a full replica continues its journal after a gap
+)
+
+// Stateless reports whether the events of action a omit the state of a replica that may be running.
+func (a Action) Stateless() bool { return a == Reply || a == NoReply || a == JournalSync }
+
 // The steps of a purge in the design ordered.
 const (
 	PurgeBegin     Action = "PurgeBegin"     // the marker is durable

@@ -50,3 +50,9 @@ type Event struct {
 // Sink receives trace events, one for each step that a replica takes (such as applying an op), in
 // the order in which they happen. A nil Sink turns tracing off, at the cost of one comparison.
 type Sink interface{ Observe(Event) }
+
+// JournalSink is a Sink that also takes the events JournalSync and Skip. Only a trace of all replicas can judge them.
+type JournalSink interface {
+	Sink
+	ObserveJournal(Event)
+}

@@ -199,6 +199,7 @@ func (m *member) skipStep() error {
 	if err := m.disk.skip(); err != nil {
 		return err
 	}
+	m.trace.skip(&m.ops)
 	m.out.Synced, m.upkeep.unlink, m.applier = true, true, applier{}
 	return m.startNode()
 }

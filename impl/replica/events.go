@@ -5,6 +5,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/session"
 	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
@@ -16,6 +17,8 @@ type tracer struct {
 	cfg *Config
 	out *outbox       // for the time
 	eng engine.Engine // nil while the replica copies its base, and so has no state
+
+	synced entryID // the last entry that a JournalSync has reported
 }
 
 func (t *tracer) on() bool { return t.cfg.Sink != nil }
@@ -33,7 +36,10 @@ func (t *tracer) emit(e observe.Event) {
 }
 
 // emitIn is emit for an event after which the replica's state was f.
-func (t *tracer) emitIn(f *engine.Facts, e observe.Event) {
+func (t *tracer) emitIn(f *engine.Facts, e observe.Event) { t.cfg.Sink.Observe(t.complete(f, e)) }
+
+// complete adds the replica's identity and its state f to an event.
+func (t *tracer) complete(f *engine.Facts, e observe.Event) observe.Event {
 	e.Time, e.Replica, e.Partition = t.out.now, t.cfg.ID, t.cfg.Partition
 	if t.cfg.Base != nil {
 		e.Incarnation = t.cfg.Incarnation
@@ -43,7 +49,29 @@ func (t *tracer) emitIn(f *engine.Facts, e observe.Event) {
 	if e.Generation == 0 && e.Action != observe.Reclaim {
 		e.Generation = f.Generation
 	}
-	t.cfg.Sink.Observe(e)
+	return e
+}
+
+// journalSync reports how far the journal is durable, if that has changed. It must precede the acknowledgements that rely on it.
+func (t *tracer) journalSync(ops *opLog) {
+	sink, wanted := t.cfg.Sink.(observe.JournalSink)
+	if !wanted {
+		return
+	}
+	index := ops.jr.Synced()
+	term, err := ops.jr.Term(index) // fails if the entry is compacted, and so long committed
+	if last := (entryID{uint64(index), term}); err == nil && index > journal.Bootstrap && last != t.synced {
+		t.synced = last
+		sink.ObserveJournal(t.complete(&engine.Facts{}, observe.Event{Action: observe.JournalSync, Op: ops.opOf(index), Term: term}))
+	}
+}
+
+// skip reports that the journal now continues after the op at its gap's end.
+func (t *tracer) skip(ops *opLog) {
+	if sink, wanted := t.cfg.Sink.(observe.JournalSink); wanted {
+		f := t.eng.Facts()
+		sink.ObserveJournal(t.complete(&f, observe.Event{Action: observe.Skip, Op: ops.opOf(ops.jr.First() - 1)}))
+	}
 }
 
 // incarnation emits the event for the start of an incarnation, which inherits the ops up to last.

@@ -160,6 +160,7 @@ func (m *member) start() {
 		m.trace.emit(observe.Event{Action: observe.Rejoin, Err: m.suspect})
 	}
 	m.traceStartup()
+	m.trace.journalSync(&m.ops)
 	if f.Resetting > 0 {
 		m.purger.Learn(Intent{Generation: f.Resetting})
 	}

@@ -174,6 +174,7 @@ func (m *member) endBatch() error {
 	if b.State != nil {
 		m.raft.durableTerm = b.State.Term
 	}
+	m.trace.journalSync(&m.ops)
 	m.sendRaft(b.Late)
 	if n := len(b.Committed); n > 0 {
 		m.ops.committed = m.ops.opOf(b.Committed[n-1].Op)

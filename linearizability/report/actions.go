@@ -45,6 +45,8 @@ var actions = map[observe.Action]action{
 	observe.Answer:             {"answers a read", routine},
 	observe.Reply:              {"answers a write", routine},
 	observe.NoReply:            {"leaves a write unanswered", routine},
+	observe.JournalSync:        {"has fsynced its journal", routine},
+	observe.Skip:               {"skips committed ops, because its disk is full", notable},
 	observe.Checkpoint:         {"writes a checkpoint", routine},
 	observe.Reclaim:            {"deletes a file as obsolete", routine},
 	observe.ReclaimOld:         {"deletes obsolete directories", routine},

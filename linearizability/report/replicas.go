@@ -102,7 +102,7 @@ func newTracker(replicas int) *tracker {
 
 // observe applies an event and returns the states after it.
 func (t *tracker) observe(e *observe.Event) []*replicaState {
-	if e.Action == observe.Reply || e.Action == observe.NoReply {
+	if e.Action.Stateless() {
 		return t.states // these events do not carry the replica's state
 	}
 	i := e.Replica - 1

@@ -57,3 +57,10 @@ func (t *tracer) Observe(e observe.Event) {
 	t.effects[e.Partition].follow(&e)
 	t.events = append(t.events, e)
 }
+
+// ObserveJournal implements observe.JournalSink. Only the trace needs these events.
+func (t *tracer) ObserveJournal(e observe.Event) {
+	if t.keep {
+		t.events = append(t.events, e)
+	}
+}

@@ -1,7 +1,7 @@
 ----------------------- MODULE TraceOrderedGroupState -----------------------
 (* The variables of TraceOrderedGroup, and their values at the beginning of each
    part of a piece. *)
-EXTENDS TransferGroup, TraceGroupRules, TraceRequests, TraceData, TraceShortcut, TLC
+EXTENDS TransferGroup, TraceGroupRules, TraceJournals, TraceRequests, TraceData, TraceShortcut, TLC
 
 VARIABLES
     piece, cursor,
@@ -13,7 +13,7 @@ VARIABLES
     offers,          \* the snapshots offered in this incarnation
     stateCache       \* the state after every CacheInterval-th op, without segments
 
-traceVars == <<piece, cursor, ruleVars, incarnation, startReports, suspect, joining,
+traceVars == <<piece, cursor, ruleVars, journalVars, incarnation, startReports, suspect, joining,
                memberChanges, offers, stateCache>>
 
 (* Traces are not checked against the client contract, so no history is kept. *)
@@ -32,6 +32,7 @@ E      == Events[cursor]
 
 FirstPartInit ==
     /\ GroupRulesInit
+    /\ JournalsInit
     /\ incarnation = 1
     /\ startReports = {}
     /\ suspect = {}
@@ -62,6 +63,7 @@ TraceState == [log |-> log, commit |-> commit, intent |-> intent, rep |-> rep,
                pin |-> pin, pull |-> pull, ghost_exports |-> ghost_exports,
                ghost_installs |-> ghost_installs, term |-> term,
                electedTerms |-> electedTerms, leaders |-> leaders, mustApply |-> mustApply,
+               fsynced |-> fsynced, gaps |-> gaps,
                incarnation |-> incarnation, startReports |-> startReports,
                suspect |-> suspect, joining |-> joining, memberChanges |-> memberChanges,
                offers |-> offers, stateCache |-> stateCache]
@@ -85,6 +87,8 @@ CarriedInit(s) ==
     /\ electedTerms = s.electedTerms
     /\ leaders = s.leaders
     /\ mustApply = s.mustApply
+    /\ fsynced = s.fsynced
+    /\ gaps = s.gaps
     /\ incarnation = s.incarnation
     /\ startReports = s.startReports
     /\ suspect = s.suspect

@@ -14,7 +14,7 @@
    previous state, and its replay is left out of the events. A snapshot of an op
    is the sender's state after that op in its current generation, which
    pastStates records. *)
-EXTENDS TransferResetGroup, TraceGroupRules, TraceRequests, TraceData, TraceShortcut, TLC
+EXTENDS TransferResetGroup, TraceGroupRules, TraceJournals, TraceRequests, TraceData, TraceShortcut, TLC
 
 VARIABLES
     piece, cursor,
@@ -22,7 +22,7 @@ VARIABLES
                   \* its state at op n, and list has its state after each later op
     offers        \* the snapshots that have been offered
 
-traceVars == <<piece, cursor, ruleVars, pastStates, offers>>
+traceVars == <<piece, cursor, ruleVars, journalVars, pastStates, offers>>
 
 (* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
@@ -33,7 +33,7 @@ E      == Events[cursor]
 TraceNoBookmarks     == [k \in TraceKeys |-> -1]
 TraceFloor(f)        == E.op
 TraceMayStop(S)      == S = {E.r}
-TraceMajority(S)     == TRUE   \* a trace does not record acknowledgements
+TraceMajority(S)     == TRUE   \* a trace does not record acknowledgements; see LacksFsyncs
 TracePlaced(f, n, e) == [g |-> 0, o |-> 0, id |-> 0]
 
 TraceUpon(f, e) ==
@@ -60,6 +60,7 @@ TraceNewer(r, x) == x.n > rep[r].applied /\ x.g >= rep[r].gen
 
 FirstPartInit ==
     /\ GroupRulesInit
+    /\ JournalsInit
     /\ log = TraceLogs[piece][1]
     /\ commit = TraceFirst
     /\ leader = CHOOSE r \in Replicas : TRUE
@@ -90,6 +91,7 @@ TraceState == [log |-> log, commit |-> commit, leader |-> leader, intent |-> int
                ghost_down |-> ghost_down, ghost_terms |-> ghost_terms, pin |-> pin,
                pull |-> pull, ghost_installs |-> ghost_installs, term |-> term,
                electedTerms |-> electedTerms, leaders |-> leaders, mustApply |-> mustApply,
+               fsynced |-> fsynced, gaps |-> gaps,
                pastStates |-> pastStates, offers |-> offers]
 
 CarriedInit(s) ==
@@ -113,6 +115,8 @@ CarriedInit(s) ==
     /\ electedTerms = s.electedTerms
     /\ leaders = s.leaders
     /\ mustApply = s.mustApply
+    /\ fsynced = s.fsynced
+    /\ gaps = s.gaps
     /\ pastStates = s.pastStates
     /\ offers = s.offers
 
@@ -131,6 +135,7 @@ IsEvent(a) ==
     /\ cursor' = cursor + 1
     /\ CommitThenApply(E, E.a = "Commit" /\ E.k \notin {"append", "advance"})
     /\ TrackLeaders(E, FALSE)
+    /\ TrackJournals(E, FALSE)
     /\ UNCHANGED piece
 
 UnchangedTerm     == UNCHANGED term
@@ -177,9 +182,21 @@ NextOutcome ==
 (* An older trace shows too little to decide an op. *)
 AppliesAsDecided == AskedOps[E.op].seen = "whole" => EffectMatches(E, NextOutcome.e)
 
+FsyncsNeeded == MajorityOf(Cardinality(Replicas))
+
+(* Too few replicas have fsynced the op that the event commits. A Commit that was
+   moved is exempt, because it may now precede their reports. *)
+LacksFsyncs ==
+    /\ E.u = 0 /\ E.op \in DOMAIN AskedOps /\ AskedOps[E.op].seen = "whole"
+    /\ NeedsFsync(AskedOps[E.op].k, TracePolicies[piece])
+    /\ FsyncsOf(E.op, E.t) < FsyncsNeeded
+
+TakeJournalSync == IsEvent("JournalSync") /\ rep[E.r].up /\ UNCHANGED vars /\ UnchangedTerm
+
 TakeCommit ==
     /\ IsEvent("Commit")
     /\ E.op = commit + 1
+    /\ ~LacksFsyncs
     /\ Commit
     /\ E.u = 0 => (rep[E.r].applied = E.ap /\ rep[E.r].start = E.st /\ Len(rep[E.r].msgs) = E.en)
     /\ CommitInTerm(E, TracePolicies[piece].elects)
@@ -356,6 +373,7 @@ TakeReply ==
 
 TraceNext ==
     \/ TakeCommit /\ UnchangedTransfer
+    \/ TakeJournalSync /\ UnchangedTransfer
     \/ TakeBecomeLeader /\ UnchangedTransfer
     \/ TakeMaterialize
     \/ TakeMaterializeFails
@@ -414,14 +432,21 @@ Enabled ==
        \cup If(ENABLED CommitInstall(Replica, pull[Replica].n), "CommitInstall")
        \cup If(ENABLED DropTransfer(Replica), "DropTransfer")
 
-(* For a rejected reply, or an op that is not applied as decided, the decision. *)
+(* For a rejected reply, or an op that fits the log but is not applied as decided,
+   the decision. *)
 Contradicted ==
     LET by == AnswerOf(E.op)
         With(x) == DecisionShown(AskedOps[E.op], by, x)
     IN IF ~(cursor <= Len(Events) /\ E.a \in {"Materialize", "Reply"} /\ E.op \in 1 .. commit) THEN <<>>
        ELSE IF E.a = "Reply" THEN With(IF HasStateBefore(by) THEN PastOutcome(by) ELSE RefusedOutcome)
-       ELSE IF E.op = rep[E.r].applied + 1 /\ E.op > rep[E.r].floor /\ ~AppliesAsDecided THEN With(NextOutcome)
+       ELSE IF /\ E.op = rep[E.r].applied + 1 /\ E.op > rep[E.r].floor
+               /\ EffectAllowed(rep[E.r], Op(E.op)) /\ ~AppliesAsDecided
+       THEN With(NextOutcome)
        ELSE <<>>
+
+FsyncsShown ==
+    IF cursor <= Len(Events) /\ E.a = "Commit" /\ E.op = commit + 1 /\ LacksFsyncs
+    THEN [fsyncs |-> [has |-> FsyncsOf(E.op, E.t), needs |-> FsyncsNeeded]] ELSE <<>>
 
 (* Replaces Consumed when a rejected piece is run again. It prints each state
    from step TraceFrom on, with its enabled actions; the last one is the state
@@ -439,6 +464,6 @@ Told ==
                        boundary |-> rep[Replica].floor, start |-> rep[Replica].start,
                        end |-> Len(rep[Replica].msgs),
                        bm |-> [k \in TraceKeys |-> [o |-> rep[Replica].bm[k]]]],
-              next |-> Op(rep[Replica].applied + 1)] @@ Contradicted,
+              next |-> Op(rep[Replica].applied + 1)] @@ Contradicted @@ FsyncsShown,
              Enabled>>)
 =============================================================================
