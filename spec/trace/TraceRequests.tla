@@ -22,7 +22,12 @@
                        was applied with an "effect", with "none", or "never". *)
 EXTENDS TraceData, FiniteSets
 
-Fx == INSTANCE Effects WITH Keys <- TraceKeys, Sessions <- {}, NoSession <- "nobody",
+(* A poll without effect may be the only event that names its bookmark. *)
+AskedKeys ==
+    LET KeysOf(asked) == {asked[n].key : n \in DOMAIN asked}
+    IN TraceKeys \cup UNION {UNION {KeysOf(TraceAsked[p][i]) : i \in DOMAIN TraceAsked[p]} : p \in DOMAIN TraceAsked}
+
+Fx == INSTANCE Effects WITH Keys <- AskedKeys, Sessions <- {}, NoSession <- "nobody",
                             Numbering <- "restart", TableSize <- 0
 
 -----------------------------------------------------------------------------
@@ -134,8 +139,7 @@ DecideOp(s, asked, n, p) ==
         x == IF by # n THEN RefusedOutcome
              ELSE IF q.seen # "none" \/ own.e.k = "none" THEN own
              ELSE IF q.k = "purge" THEN [RefusedOutcome EXCEPT !.e = Fx!SettleOp(q.g)] ELSE RefusedOutcome
-    IN [m |-> IF x.e.k = "purge" THEN [Fx!FreshState(n, q.g, q.g) EXCEPT !.bm = [k \in DOMAIN s.m.bm |-> Fx!NoBookmark]]
-              ELSE Fx!After(s.m, n, x.e),
+    IN [m |-> IF x.e.k = "purge" THEN Fx!FreshState(n, q.g, q.g) ELSE Fx!After(s.m, n, x.e),
         table |-> IF by = n THEN TableAfter(s.table, q, n, TracePolicies[p].sessions) ELSE s.table,
         out |-> <<[by |-> by, e |-> x.e, ok |-> x.ok, g |-> x.g, o |-> x.o]>>]
 
@@ -148,10 +152,7 @@ DecideOps(s, asked, i, j, p) ==
          IN CHOOSE r \in UNION {{[b EXCEPT !.out = a.out \o @] : b \in {DecideOps(a, asked, half + 1, j, p)}} :
                                 a \in {DecideOps(s, asked, i, half, p)}} : TRUE
 
-DecideLog(asked, p) ==
-    LET keys == TraceKeys \cup {asked[n].key : n \in DOMAIN asked}
-        m == [Fx!FreshState(0, 0, 0) EXCEPT !.bm = [k \in keys |-> Fx!NoBookmark]]
-    IN DecideOps([m |-> m, table |-> <<>>], asked, 1, Len(asked), p).out
+DecideLog(asked, p) == DecideOps([m |-> Fx!FreshState(0, 0, 0), table |-> <<>>], asked, 1, Len(asked), p).out
 
 (* For each piece, incarnation and op: its outcome, and in `by` what AnsweredBy
    gives. Under reset-record only `by` is the same on all replicas. *)

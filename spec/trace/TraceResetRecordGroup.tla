@@ -171,7 +171,7 @@ AnswerOf(n) == TraceDecided[piece][1][n].by
 (* The outcome of request q on a replica in state f. *)
 OutcomeOn(f, q) ==
     OutcomeOf([applied |-> f.applied, gen |-> f.gen, settled |-> f.gen, start |-> f.start, end |-> Len(f.msgs),
-               bm |-> [k \in TraceKeys \cup {q.key} |-> [op |-> 0, o |-> IF k \in TraceKeys THEN f.bm[k] ELSE -1]]],
+               bm |-> [k \in AskedKeys |-> [op |-> 0, o |-> IF k \in TraceKeys THEN f.bm[k] ELSE -1]]],
               q, {})
 
 (* The outcome that the event's op must have on its replica, which applies it next. *)
