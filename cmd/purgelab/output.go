@@ -28,8 +28,7 @@ func newBarOf(w io.Writer, total int, what, unit string) *bar {
 	if escaping, ok := w.(*escapingWriter); ok {
 		w = escaping.raw // the bar redraws itself with control characters
 	}
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
+	if !isTerminal(w) {
 		return &bar{}
 	}
 	return &bar{progressbar.NewOptions(total,
@@ -94,3 +93,12 @@ var (
 	plural = text.Plural
 	why    = text.Reason
 )
+
+// isTerminal reports whether w is a terminal, as opposed to a file or the log of a CI job.
+func isTerminal(w io.Writer) bool {
+	if escaping, ok := w.(*escapingWriter); ok {
+		w = escaping.raw
+	}
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}

@@ -116,8 +116,9 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
+	fs.BoolVar(&f.ShareLogs, "share-logs", false, "put the logs, which may hold passwords, into --out and reports")
 	markSecret(fs, "storage", "fault-command", "heal-command")
-	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "call-window", "shard", "known", "max-free-delay")
+	markNotReplayed(fs, "out", "force", "share-logs", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "call-window", "shard", "known", "max-free-delay")
 	// The script of a replay holds these, or its steps take their place.
 	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")
 	return cmd
@@ -165,7 +166,8 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		f.ShrinkTimeout = probe.DefaultShrinkTimeout
 	}
 
-	if !jsonWanted(cmd) {
+	f.Terminal = isTerminal(cmd.ErrOrStderr())
+	if !jsonWanted(cmd) && isTerminal(cmd.OutOrStdout()) {
 		cmd.SetOut(terminal{cmd.OutOrStdout(), &f.Options})
 	}
 	// Unlike other commands, probe survives a second interrupt, because it must stop its child processes.
@@ -338,6 +340,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	}
 	if recheck != "" {
 		row("recheck", "%s", recheck)
+	}
+	if r.Logs != "" {
+		row("logs", "%s", r.Logs)
 	}
 	if r.Out != "" {
 		row("report", "%s", filepath.Join(r.Out, probe.ReportFile))

@@ -2,10 +2,8 @@ package main
 
 import (
 	"bytes"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -73,41 +71,6 @@ func TestSearchRequiresADurableCreation(t *testing.T) {
 			out := probeExec(t, c.want, "--exhaustive", "--steps", "1", "--faults", "power", "--settle-timeout", "2s", "--shrink-timeout", "1s",
 				"--node-command", unsyncedSetup, "--", "python3", "adapter.py")
 			require.Equal(t, c.want == exitViolated, strings.Contains(out, "no-write-back"), out)
-		})
-	}
-}
-
-func TestNoFileHasAnArgumentOfACommand(t *testing.T) {
-	const crash = `            request = json.loads(line)
-            assert request["f"] != "delete-records" or print(sys.argv, os.environ["KEY"], file=sys.stderr, flush=True) or os._exit(1)
-`
-	for name, c := range map[string]struct {
-		edits, flags []string
-		want         int
-	}{
-		"replay":   {nil, []string{"--replay", "steps.txt"}, exitViolated},
-		"no start": {[]string{"Server((", "sys.exit(str(sys.argv))\nServer(("}, []string{"--replay", "steps.txt"}, exitUndecided},
-		"crash":    {[]string{"            request = json.loads(line)\n", crash}, []string{"--exhaustive", "--steps", "1", "--faults", "none"}, exitViolated},
-	} {
-		t.Run(name, func(t *testing.T) {
-			useSmallBroker(t, "append m1\npower-call all fsync */start\ndelete-records at=-1\n", c.edits...)
-			const node = "KEY=swordfish " + logCommand + " --requirepass swordfish"
-			const adapter = `echo "$0" >&2; exec python3 adapter.py`
-			out := probeExec(t, c.want, append(c.flags, "--junit", "out/junit.xml", "--node-command", node, "--", "sh", "-c", adapter, "db?key=swordfish")...)
-			if name == "crash" {
-				require.Contains(t, out, node, "the terminal's replay command runs as printed")
-			}
-			var all []byte
-			require.NoError(t, filepath.WalkDir("out", func(path string, entry fs.DirEntry, err error) error {
-				if err == nil && !entry.IsDir() {
-					var text []byte
-					text, err = os.ReadFile(path)
-					require.NotRegexp(t, `swordfish|\{port\}`, string(text), path)
-					all = append(all, text...)
-				}
-				return err
-			}))
-			require.Contains(t, string(all), "[argument]")
 		})
 	}
 }

@@ -53,7 +53,7 @@ var probeFlagGroups = []flagGroup{
 		"addr", "sasl", "tls", "tls-ca", "tls-cert", "tls-key",
 	}},
 	{"Verdict", []string{"allow", "timeout", "settle-interval", "settle-timeout", "max-purge-delay", "max-free-delay"}},
-	{"Output", []string{"out", "force", "junit", "shrink-timeout", "json", "log-level"}},
+	{"Output", []string{"out", "force", "share-logs", "junit", "shrink-timeout", "json"}},
 }
 
 // targetFlags maps each flag that concerns only some targets to those targets.

@@ -124,6 +124,9 @@ func (r *sweepOutput) print(out io.Writer) error {
 		probeRow(&b, "warning", "%s", w)
 	}
 	probeRow(&b, "summary", "%s", filepath.Join(r.Out, probe.SweepFile))
+	if r.Probes > r.Passed || r.Verdict != verdict.Pass {
+		probeRow(&b, "logs", "%s", r.Logs)
+	}
 	probeRow(&b, "report", "%s", filepath.Join(r.Out, probe.ReportFile))
 	if r.Interrupted {
 		probeRow(&b, "verdict", "%s; interrupted", r.Verdict)

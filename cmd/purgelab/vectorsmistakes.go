@@ -34,6 +34,9 @@ func helloError(cmd *cobra.Command, err error) error {
 		return adapterError(cmd, err)
 	}
 	var output strings.Builder
+	if exit.Withheld != "" {
+		output.WriteString("; " + exit.Withheld)
+	}
 	for line := range strings.Lines(exit.Stderr) {
 		output.WriteString("\n  " + excerpt.Message(strings.TrimRight(line, "\r\n")))
 	}

@@ -80,7 +80,7 @@ malformed file or a malformed reply.`,
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
 	flags.IntVar(&f.segmentMiB, "segment-limit", fill.DefaultSegmentLimit>>20, "fill segments of up to this many `MiB`, or of 1,024 times as many messages")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
-	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
+	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on the adapter's standard error, and quote it in reports")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
 	flags.IntVar(&f.jobs, "jobs", 1, "the number of adapter processes, which must not share files")
 	flags.BoolVar(&f.replica, "replica", false, "test purgelab's own replica instead of an adapter")
@@ -112,7 +112,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	cmd.SetContext(ctx)
-	adapters, err := f.adapters(command, cmd.ErrOrStderr())
+	adapters, err := f.adapters(command, cmd.ErrOrStderr(), f.exitLogs(cmd))
 	if err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (f *vectorsRun) options() (o play.Options, err error) {
 	return o, nil
 }
 
-func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]client.Adapter, error) {
+func (f *vectorsRun) adapters(command []string, stderr io.Writer, exits *client.ExitLogs) ([]client.Adapter, error) {
 	defects, err := defect.Parse(f.defect.value)
 	switch {
 	case err != nil:
@@ -269,10 +269,19 @@ func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]client.Adap
 		if f.replica {
 			adapters[i] = client.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
 		} else {
-			adapters[i] = &client.Process{Command: command, Timeout: f.timeout, Stderr: stderr, MemoryLimit: client.MemoryLimit(f.segmentMiB << 20)}
+			adapters[i] = &client.Process{Command: command, Timeout: f.timeout, Stderr: stderr, ExitLogs: exits, MemoryLimit: client.MemoryLimit(f.segmentMiB << 20)}
 		}
 	}
 	return adapters, nil
+}
+
+// exitLogs returns nil if the reports may quote the adapter's standard error: the user asks for it, or they go only to a terminal.
+func (f *vectorsRun) exitLogs(cmd *cobra.Command) *client.ExitLogs {
+	shared := cmp.Or(f.out, f.junit.path)
+	if f.showStderr || shared == "" && isTerminal(cmd.OutOrStdout()) && isTerminal(cmd.ErrOrStderr()) {
+		return nil
+	}
+	return &client.ExitLogs{Dir: output.PrivateBeside(shared)}
 }
 
 func closeAdapters(adapters []client.Adapter) {

@@ -44,7 +44,7 @@ func (f Filter) rewrite(name string) error {
 		in, out := bufio.NewReader(old), bufio.NewWriter(clean)
 		for {
 			line, err := in.ReadString('\n')
-			_, _ = f.Foreign.WriteString(out, line) // Flush returns the error
+			_, _ = out.WriteString(f.Foreign.Replace(line)) // Flush returns the error
 			if err == io.EOF {
 				return out.Flush()
 			} else if err != nil {

@@ -1,8 +1,11 @@
-// Package secrets keeps a user's login and commands out of reports, which are meant to be shared.
+// Package secrets keeps a user's login, commands and environment out of reports, which are meant to be shared.
 //
 // purgelab writes no command there, but the programs that it starts may print their arguments. Any argument may be a
 // password, so this package removes all but the names of programs, flags, variables and existing files. It also removes
 // each run of letters and digits in an argument, because a program may print only a part of a URL, or escape it.
+//
+// No filter knows every password, so whole logs stay out of reports; see output.Private. This one is for the short texts
+// that a report needs, such as a version or the error in a reply.
 package secrets
 
 import (
@@ -37,22 +40,36 @@ type Sources struct {
 	Login []string
 	// Commands are shell commands, and Arguments the arguments of a program.
 	Commands, Arguments []string
+	// Environment is what those programs inherit, as os.Environ returns it.
+	Environment []string
 	// GoFlags spares the word "segment" if an argument is -segment. It may also be a flag with its value, so "egment" is removed.
 	GoFlags bool
 }
 
+// A Replacer returns a text without the secrets.
+type Replacer interface{ Replace(text string) string }
+
+// replacer removes known texts, and then whatever has the form of a credential.
+type replacer struct{ known *strings.Replacer }
+
+func (r replacer) Replace(text string) string { return withoutCredentials(r.known.Replace(text)) }
+
 // Filter removes secrets from texts.
 type Filter struct {
 	// Foreign is for what another program has written.
-	Foreign *strings.Replacer
+	Foreign Replacer
 	// Own is for purgelab's messages, which have already had Foreign applied to their quotations. It spares plain words and
 	// numbers, so that the argument "broker" does not garble them.
-	Own *strings.Replacer
+	Own Replacer
 }
 
 // New returns the filter for some sources.
 func New(s Sources) Filter {
 	found := set{}
+	for _, entry := range s.Environment {
+		name, value, _ := strings.Cut(entry, "=")
+		found.addVariable(name, value)
+	}
 	for _, command := range s.Commands {
 		found.addCommand(command)
 	}
@@ -76,13 +93,13 @@ func New(s Sources) Filter {
 			own = append(own, text, found[text])
 		}
 	}
-	return Filter{strings.NewReplacer(foreign...), strings.NewReplacer(own...)}
+	return Filter{replacer{strings.NewReplacer(foreign...)}, replacer{strings.NewReplacer(own...)}}
 }
 
-// set maps each secret to its replacement, which is login or argument, and a spared word to itself.
+// set maps each secret to its replacement, which is one of the constants below, and a spared word to itself.
 type set map[string]string
 
-const login, argument = "[secret]", "[argument]"
+const login, argument, variable = "[secret]", "[argument]", "[variable]"
 
 // addCommand adds the words of a shell command, with the values of the variables that they name. It runs nothing.
 func (s set) addCommand(command string) {

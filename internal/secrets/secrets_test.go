@@ -46,3 +46,29 @@ func TestOnlyLogsAreRewritten(t *testing.T) {
 		require.Equal(t, want[name], string(f.Log(name, []byte(text))))
 	}
 }
+
+func TestTheEnvironmentIsRemoved(t *testing.T) {
+	for entry, echo := range map[string]string{
+		"PGPASSWORD=fish":                          "denied for fish",
+		"MYSQL_PWD=sword fish":                     "sword%20fish",
+		"DATABASE_URL=postgres://me:fish@host/db":  "password fish is wrong",
+		"DATABASE_URL=postgres://me:a%2Ffish@host": "password a/fish is wrong",
+		"DATABASE_URL=postgres://me:a/fish@host":   "password a/fish is wrong",
+		"NATS_URL=nats://fish@host":                "token fish",
+		"DSN=host=db password=fish":                "['fish']",
+		`CONFIG={"token": "fish"}`:                 "fish",
+		"GITHUB_TOKEN=fish":                        "fish",
+		"ANY=swordfish":                            "as swordfish",
+		"ANY=me:Swordfish42":                       "me%3ASwordfish42",
+		"NONE=":                                    "redis://:fish@host, PASSWORD=fish, {\"secret\":\"fish\"}",
+	} {
+		require.NotContains(t, New(Sources{Environment: []string{entry}}).Foreign.Replace(echo), "fish", entry)
+	}
+}
+
+func TestHarmlessVariablesStay(t *testing.T) {
+	dir := t.TempDir()
+	f := New(Sources{Environment: []string{"CI=true", "GITHUB_WORKFLOW=purgelab", "NATS_VERSION=2.15.4", "KEY_DIR=" + dir, "URL=postgres://localhost/db"}})
+	text := "purgelab 2.15.4: true, open " + dir + "/x on postgres at http://localhost:80/a@b"
+	require.Equal(t, text, f.Foreign.Replace(text))
+}

@@ -110,7 +110,7 @@ func TestInvalidResponsesAreUsageErrors(t *testing.T) {
 		t.Run(message, func(t *testing.T) {
 			var log strings.Builder
 			o := exampleAdapter(t, edit...)
-			o.Log = &log
+			o.Log, o.ShareLogs = &log, true
 			_, err := Run(t.Context(), o)
 			require.NotContains(t, log.String(), "running the workload")
 			require.ErrorIs(t, err, ErrUsage)
@@ -122,9 +122,13 @@ func TestInvalidResponsesAreUsageErrors(t *testing.T) {
 func TestFailedStartNamesItsLikelyCauses(t *testing.T) {
 	suite.Integration(t)
 	t.Run("the adapter exits at its first request", func(t *testing.T) {
-		r := mustRun(t, exampleAdapter(t, "databases = {}", `os.environ["PURGELAB_ADDR"]`))
+		var terminal strings.Builder
+		o := exampleAdapter(t, "databases = {}", `os.environ["PURGELAB_ADDR"]`)
+		o.Log, o.Terminal = &terminal, true
+		r := mustRun(t, o)
 		require.Equal(t, verdict.Undecided, r.Verdict)
-		require.Contains(t, r.Reason, "KeyError: 'PURGELAB_ADDR'")
+		require.Contains(t, terminal.String(), "adapter.log ends with: KeyError: 'PURGELAB_ADDR'")
+		require.NotContains(t, r.Reason, "KeyError")
 		require.Contains(t, r.Reason, "'purgelab vectors run' has another protocol")
 		require.Contains(t, r.Reason, "neither --node-command nor --addr was given")
 	})
@@ -132,8 +136,8 @@ func TestFailedStartNamesItsLikelyCauses(t *testing.T) {
 		o := testOptions(t, "nats")
 		server := filepath.Join(t.TempDir(), "server.sh")
 		require.NoError(t, os.WriteFile(server, []byte("echo cannot listen on $1; exit 1"), 0o644))
-		o.NodeCommand = "sh " + server + " {port}"
-		require.Contains(t, mustRun(t, o).Reason, "see logs/node-1.log, which ends with: cannot listen on ")
+		o.NodeCommand, o.ShareLogs = "sh "+server+" {port}", true
+		require.Contains(t, mustRun(t, o).Reason, "see the log node-1.log, which ends with: cannot listen on ")
 	})
 }
 
@@ -193,7 +197,7 @@ func TestNodeCommandStartsNodesForFaults(t *testing.T) {
 	o.Nodes, o.Faults, o.Clients, o.Rate = 2, []string{"kill-all"}, 1, 100
 	r := probeUntil(t, o, func(r *Result) bool { return len(r.Faults) > 1 })
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
-	starts := strings.Split(string(readFile(t, o.Out, LogsDir, "node-2.log")), "\n")
+	starts := strings.Split(string(readFile(t, r.Logs, "node-2.log")), "\n")
 	require.Greater(t, len(starts), 2)
 	words := strings.Fields(starts[0])
 	require.Equal(t, []string{"2", "127.0.0.1:" + words[2], words[2], "127.0.0.1:" + words[4], words[4]}, words[:5])
@@ -202,6 +206,7 @@ func TestNodeCommandStartsNodesForFaults(t *testing.T) {
 
 func TestAdapterThatKeepsCrashingIsUndecided(t *testing.T) {
 	o := exampleAdapter(t, "for line in sys.stdin:\n", "for n, line in enumerate(sys.stdin):\n    if n == 40:\n        sys.exit('out of luck')\n")
+	o.ShareLogs = true
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Regexp(t, "keeps crashing.*out of luck", r.Reason)
@@ -255,8 +260,8 @@ while True:
 	o.Nodes, o.Faults, o.Clients, o.Rate, o.Duration = 3, []string{"partition"}, 1, 100, time.Millisecond
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
-	_, peers, _ := strings.Cut(string(readFile(t, o.Out, LogsDir, "node-1.log")), " ")
+	_, peers, _ := strings.Cut(string(readFile(t, r.Logs, "node-1.log")), " ")
 	for i, own := range strings.Split(strings.TrimSpace(peers), ",") {
-		require.Equal(t, own+" "+peers, string(readFile(t, o.Out, LogsDir, cluster.NodeName(i)+".log")))
+		require.Equal(t, own+" "+peers, string(readFile(t, r.Logs, cluster.NodeName(i)+".log")))
 	}
 }

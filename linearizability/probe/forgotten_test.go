@@ -141,7 +141,7 @@ func TestWhatHappensOnceIsReported(t *testing.T) {
 			require.NotEmpty(t, kept)
 			dir := filepath.Dir(kept[0])
 			require.Contains(t, string(readFile(t, dir, HistoryFile)), c.f)
-			require.FileExists(t, filepath.Join(dir, LogsDir, "node-1.log"))
+			require.FileExists(t, filepath.Join(r.Logs, filepath.Base(dir), LogsDir, "node-1.log"))
 			require.FileExists(t, filepath.Join(dir, ScriptFile))
 		})
 	}
@@ -162,7 +162,7 @@ func TestCrashThatDoesNotRepeatIsUndecided(t *testing.T) {
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Len(t, r.Undecided, 1)
 	require.Contains(t, r.Undecided[0].Reason, "did not repeat")
-	require.Contains(t, string(readFile(t, ScriptDir(x.Out, r.Undecided[0].Seed), LogsDir, "node-1.log")), "out of range")
+	require.Contains(t, string(readFile(t, ScriptDir(r.Logs, r.Undecided[0].Seed), LogsDir, "node-1.log")), "out of range")
 }
 
 func TestEmptyShardDoesNotBlameTheBroker(t *testing.T) {

@@ -56,7 +56,7 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 	require.Equal(t, []Undecided{{Seed: 1, Reason: "internal error of purgelab: planted in a client"}}, r.Undecided)
 	require.EqualValues(t, 2, deleted.Load())
 	require.GreaterOrEqual(t, operationLines(readFile(t, SeedDir(w.Out, 1), HistoryFile)), 2*60)
-	require.Contains(t, string(readFile(t, SeedDir(w.Out, 1), LogsDir, play.PanicLog)), "TestPanicInOneProbe")
+	require.Contains(t, string(readFile(t, SeedDir(r.Logs, 1), LogsDir, play.PanicLog)), "TestPanicInOneProbe")
 }
 
 func TestPanicInOneScriptDoesNotEndTheSearch(t *testing.T) {

@@ -66,9 +66,9 @@ var serverStart = regexp.MustCompile(`(?m)^\[(\d+)\] .*Starting (?:nats-server|p
 
 // requireServersEnded fails the test if a server process whose ID appears in the log of node 1
 // is still running.
-func requireServersEnded(t *testing.T, out string) {
+func requireServersEnded(t *testing.T, logs string) {
 	t.Helper()
-	ids := serverStart.FindAllSubmatch(readFile(t, out, LogsDir, "node-1.log"), -1)
+	ids := serverStart.FindAllSubmatch(readFile(t, logs, "node-1.log"), -1)
 	require.NotEmpty(t, ids)
 	for _, id := range ids {
 		pid, err := strconv.Atoi(string(id[1]))
@@ -114,7 +114,7 @@ func testPassesUnderPauses(t *testing.T, o Options) {
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 	require.Contains(t, r.Version, o.Target)
 	require.Positive(t, r.Effective()["pause"])
-	requireServersEnded(t, o.Out)
+	requireServersEnded(t, r.Logs)
 
 	history := readFile(t, o.Out, HistoryFile)
 	require.Equal(t, 2*r.Operations, operationLines(history))
@@ -155,10 +155,10 @@ func TestFaultsTakeEffect(t *testing.T) {
 					require.Positive(t, r.Fences)
 				}
 				if c.fault != "partition" {
-					starts := serverStart.FindAll(readFile(t, o.Out, LogsDir, r.Faults[0].Nodes[0]+".log"), -1)
+					starts := serverStart.FindAll(readFile(t, r.Logs, r.Faults[0].Nodes[0]+".log"), -1)
 					require.Greater(t, len(starts), 1)
 				}
-				requireServersEnded(t, o.Out)
+				requireServersEnded(t, r.Logs)
 			})
 		})
 	}
@@ -176,7 +176,7 @@ func testInterruptCleansUp(t *testing.T, o Options) {
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Equal(t, "interrupted", r.Reason)
 	require.Equal(t, 2*r.Operations, operationLines(readFile(t, o.Out, HistoryFile)))
-	requireServersEnded(t, o.Out)
+	requireServersEnded(t, r.Logs)
 }
 
 func TestEveryRequestedFaultRuns(t *testing.T) { onServers(t, testEveryRequestedFaultRuns) }

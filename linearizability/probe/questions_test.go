@@ -122,7 +122,9 @@ func TestEveryThemeMeetsTheShapes(t *testing.T) {
 
 func TestNodeThatExitsHasFailed(t *testing.T) {
 	t.Parallel()
-	r := explore(t, exhaustiveMock(t, streamProfile(), crashes, 2))
+	x := exhaustiveMock(t, streamProfile(), crashes, 2)
+	x.ShareLogs = true
+	r := explore(t, x)
 	require.Equal(t, []string{"node failed after purge, on one node"}, titles(r.Groups), r.Undecided)
 	require.Positive(t, r.Groups[0].Skipped)
 	require.Zero(t, r.Scopes[0].Steps, "a script that was not run is outside the scope")

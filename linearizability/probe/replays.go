@@ -98,14 +98,14 @@ func (w *Replays) prepare(r *ReplaysResult) (pending []pendingReplay, err error)
 	if err != nil {
 		return nil, err
 	}
-	taken, runnable := map[string]bool{}, false
+	taken, runnable, shared := map[string]bool{}, false, config.WithPrivateLogs(w.Options)
 	for _, s := range sources {
 		name := s.Name
 		for n := 2; taken[strings.ToLower(name)] || !filepath.IsLocal(name) || name == "."; n++ {
 			name = fmt.Sprintf("%s-%d", s.Name, n)
 		}
 		taken[strings.ToLower(name)] = true
-		o := w.Options
+		o := shared
 		if o.Replay = s.File; o.Out != "" {
 			o.Out = filepath.Join(w.Out, name)
 		}
@@ -119,7 +119,7 @@ func (w *Replays) prepare(r *ReplaysResult) (pending []pendingReplay, err error)
 		if next.err != nil {
 			continue
 		}
-		if err := result.Claim(next.config.Out, w.Force); err != nil {
+		if err := next.config.Claim(w.Force); err != nil {
 			return nil, err
 		}
 		pending[i].config.Force = true

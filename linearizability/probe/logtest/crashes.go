@@ -98,6 +98,7 @@ func (c *child) search(ctx context.Context, report func(string, *search.SweepRes
 	}
 	x := &search.Exhaustive{Options: config.Defaults("logtest"), Steps: c.steps(), TimeLimit: max(cmp.Or(c.TimeLimit, defaultTimeLimit), 1), CallWindow: c.CallWindow}
 	x.Faults, x.MaxFreeDelay, x.ShrinkTimeout = c.faults(), c.MaxFreeDelay, shrinkTimeout
+	x.ShareLogs = true // the directory is temporary, and only the test prints its logs
 	if x.Out, err = os.MkdirTemp("", "purgelab-logtest-"); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/verdict"
@@ -125,8 +126,10 @@ type Config struct {
 	// Warn tells the user at once about something that does not stop the probe. It is safe
 	// for concurrent use, and drops repetitions.
 	Warn func(format string, args ...any)
-	// Redact must be applied to each quotation of a program's output, before that is shortened.
-	Redact *strings.Replacer
+	// Redact must be applied to each quotation of a program's reply, before that is shortened.
+	Redact secrets.Replacer
+	// Quote is the only way in which the text of a log may reach an error.
+	Quote cluster.Quote
 	// Doubt takes the reason why the history cannot show what it should. The probe can then fail, but not pass. It is safe
 	// for concurrent use.
 	Doubt func(error)

@@ -3,7 +3,8 @@ package adapter
 import (
 	"errors"
 	"net/http"
-	"strings"
+
+	"purgelab/internal/secrets"
 )
 
 var (
@@ -31,7 +32,7 @@ func Limit(err error) error { return marked{err, ErrLimit} }
 func IsReply(err error) bool { return errors.Is(err, ErrReply) && !errors.Is(err, ErrLimit) }
 
 // RedactReply applies r, unless it is nil, to the text of an error with which the broker has answered.
-func RedactReply(err error, r *strings.Replacer) error {
+func RedactReply(err error, r secrets.Replacer) error {
 	if r == nil || !errors.Is(err, ErrReply) && !errors.Is(err, ErrLimit) {
 		return err
 	}

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -118,12 +119,13 @@ func (o *Options) holdsLogin(text string) bool {
 	return contains(o.Login.Password) || contains(o.Login.Token) || urlWithLogin.MatchString(text)
 }
 
-// SecretsOf returns the filter for the login and the commands of some options. It is no method, because other programs can use that type.
+// SecretsOf returns the filter for the environment, and for the login and the commands of some options. It is no method, because other programs can use that type.
 func SecretsOf(o *Options) secrets.Filter {
 	s := secrets.Sources{
-		Login:     []string{o.Login.Password, o.Login.Token},
-		Commands:  []string{o.NodeCommand, o.CleanupCommand, o.FaultCommand, o.HealCommand},
-		Arguments: o.Command[min(len(o.Command), 1):],
+		Login:       []string{o.Login.Password, o.Login.Token},
+		Commands:    []string{o.NodeCommand, o.CleanupCommand, o.FaultCommand, o.HealCommand},
+		Arguments:   o.Command[min(len(o.Command), 1):],
+		Environment: os.Environ(),
 	}
 	if o.NodeCommand != "" {
 		s.Commands = append(s.Commands, o.Baseline)

@@ -64,8 +64,8 @@ func TestReplayCommandCarriesEveryOption(t *testing.T) {
 		"Nodes", "Without", "Settings", "Design", // the script holds them
 		"Clients", "Duration", "Rate", "Vary", "Fixed", "SettleInterval", "Faults", "FaultInterval", "Replay", // its steps replace them
 		"User", "Password", "Token", "CredentialsFile", // they come from the environment
-		"MaxFreeDelay",                                     // it applies to no script
-		"ShrinkTimeout", "Out", "Force", "Log", "Progress", // they affect only the output
+		"MaxFreeDelay",                                                              // it applies to no script
+		"ShrinkTimeout", "Out", "Force", "ShareLogs", "Terminal", "Log", "Progress", // they affect only the output
 	}
 	o := fullOptions()
 	full := o.ReplayCommand(commandScript, "f")

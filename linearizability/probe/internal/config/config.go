@@ -48,6 +48,7 @@ type Config struct {
 
 // New validates the options, and fills in those that follow from the others or from the seed.
 func New(options Options) (o Config, err error) {
+	options = WithPrivateLogs(options)
 	o.Options, o.Chosen = options, options.Settings
 	switch err = o.findTarget(); {
 	case err != nil:

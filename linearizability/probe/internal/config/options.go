@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/traffic"
 )
@@ -92,12 +93,18 @@ type Options struct {
 
 	Out   string
 	Force bool
+	// ShareLogs puts the logs of the nodes and the adapter into Out, and lets reports and errors quote them. They may
+	// hold passwords, so by default they go to a private directory beside Out, which Result.Logs names.
+	ShareLogs bool
+	// Terminal declares that only the user reads Log. It then gets the last lines of logs, and complete replay commands.
+	Terminal bool
 	// Log receives a line for each phase, and Progress the counts several times a second.
 	// Both may be nil.
 	Log      io.Writer
 	Progress func(elapsed time.Duration, counts traffic.Counts)
 
-	target *adapter.Target // see WithTarget
+	target  *adapter.Target // see WithTarget
+	private *output.Private // see WithPrivateLogs
 }
 
 // Defaults returns the default options for a target. The caller must set Out.

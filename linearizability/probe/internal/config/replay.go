@@ -15,7 +15,7 @@ import (
 
 // NewReplay is like New, but for a script that has been read already.
 func NewReplay(options Options, from *source.Script) (Config, error) {
-	o := Config{Options: options}
+	o := Config{Options: WithPrivateLogs(options)}
 	err := o.findTarget()
 	if err == nil {
 		err = o.loadScript(from)

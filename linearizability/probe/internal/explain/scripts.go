@@ -99,7 +99,10 @@ func (x *Scripts) place(f *failed) error {
 		return err
 	}
 	err = f.dir.WriteScript(triage.Comments(s.Failure, &result.Reproduction{}) + s.Run.Script.String())
-	x.reducer.Say("script %d failed: %s\n  replay: %s", f.number, s.Violation.Reason, f.dir.Reveal(command))
+	if f.dir.Terminal {
+		command = f.dir.Reveal(command)
+	}
+	x.reducer.Say("script %d failed: %s\n  replay: %s", f.number, s.Violation.Reason, command)
 	return err
 }
 

@@ -51,7 +51,7 @@ func (n *Nemesis) shell(ctx context.Context, flag, command string) error {
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if err := errors.Join(cmd.Run(), log.Close()); err != nil {
-		return fmt.Errorf("%s: %w; see logs/commands.log", flag, err)
+		return fmt.Errorf("%s: %w; see the log commands.log", flag, err)
 	}
 	return nil
 }

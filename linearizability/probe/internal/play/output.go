@@ -16,8 +16,8 @@ import (
 	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/result"
 )
 
 // PanicLog is the file in the directory of logs that holds the stack of each internal error.
@@ -39,9 +39,11 @@ type Output struct {
 	// Owner, if not nil, takes the leftovers and the internal errors of a probe whose result nobody sees.
 	Owner *Output
 
-	log                    io.Writer
-	secrets                secrets.Filter
-	dir                    string // the output directory
+	log     io.Writer
+	secrets secrets.Filter
+	options config.Options
+	// quoted holds the lines of logs that the terminal has got.
+	quoted                 sync.Map
 	warnings, adapterNotes []string
 	mu                     sync.Mutex
 	logged                 atomic.Int32 // number of warnings logged
@@ -55,7 +57,7 @@ func NewOutput(o *config.Options) *Output {
 	if log == nil {
 		log = io.Discard
 	}
-	return &Output{log: log, secrets: config.SecretsOf(o), dir: o.Out}
+	return &Output{log: log, secrets: config.SecretsOf(o), options: *o}
 }
 
 // Redact returns the text of an error without the user's secrets.
@@ -66,6 +68,19 @@ func (o *Output) RedactLogs(dir string) {
 	if err := o.secrets.Logs(dir); err != nil {
 		o.WarnOfLeftover("could not remove the arguments of your commands from the logs in %s: %v", dir, err)
 	}
+}
+
+// QuoteLog is a cluster.Quote. Errors reach the reports, so unless the user shares the logs, only a terminal gets the line.
+func (o *Output) QuoteLog(log string) string {
+	line := cluster.LastLine(log, o.secrets.Foreign)
+	if o.options.ShareLogs {
+		return line
+	}
+	o = cmp.Or(o.Owner, o)
+	if _, seen := o.quoted.LoadOrStore(line, true); o.options.Terminal && line != "" && !seen && o.logged.Add(1) <= maxLoggedWarnings {
+		o.Say("%s ends with: %s", filepath.Base(log), line)
+	}
+	return ""
 }
 
 // Warnings returns the warnings so far.
@@ -143,10 +158,10 @@ func (o *Output) Guard(f func() error) error {
 }
 
 func (o *Output) logPanic(e *adapter.InternalError) {
-	name := filepath.Join(o.dir, result.LogsDir, PanicLog)
+	name := filepath.Join((&config.Config{Options: o.options}).LogsDir(), PanicLog)
 	f, err := output.Append(name, output.Claimed)
 	if err == nil {
-		_, err = o.secrets.Own.WriteString(f, e.Error()+"\n"+string(e.Stack))
+		_, err = f.WriteString(o.secrets.Own.Replace(e.Error() + "\n" + string(e.Stack)))
 		err = errors.Join(err, f.Close())
 	}
 	// A sweep passes these warnings on.

@@ -19,11 +19,13 @@ const (
 	ReducedFile = "reduced.jsonl" // only after a violation
 	FaultsFile  = "faults.jsonl"
 	ReportFile  = "report.html"
-	LogsDir     = "logs"
+	// LogsDir holds the histories of a script's further topics. The logs are in a directory of this name too,
+	// which is the same one only if the user shares them.
+	LogsDir = "logs"
 	// ScriptFile reproduces a violation, and BugFile reports it in the broker's own terms.
 	ScriptFile = "script.txt"
 	BugFile    = "bug.md"
-	// ReplayDir holds the history, the faults and the logs of the replay that BugFile and ReportFile describe.
+	// ReplayDir holds the history and the faults of the replay that BugFile and ReportFile describe.
 	ReplayDir = "script-replay"
 	// FurtherDir has a numbered directory with the script, its replay and its reports for each element of Result.Further.
 	FurtherDir = "further-violations"
@@ -54,10 +56,19 @@ func Claim(dir string, force bool) error {
 	if err := output.RemoveClaimed(earlier...); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(dir, LogsDir), 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
 	return output.WriteFile(filepath.Join(dir, FaultsFile), nil)
+}
+
+// ClaimLogs creates an empty LogsDir in a claimed directory, or in its private counterpart.
+func ClaimLogs(dir string) error {
+	logs := filepath.Join(dir, LogsDir)
+	if err := output.RemoveClaimed(logs, filepath.Join(dir, ReplayDir), filepath.Join(dir, FurtherDir)); err != nil {
+		return err
+	}
+	return os.MkdirAll(logs, 0o755)
 }
 
 // Remove removes the files of a probe, and its directory unless that holds others.

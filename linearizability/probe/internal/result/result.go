@@ -69,6 +69,8 @@ type Result struct {
 	// Check is the command that checks the history again. It is empty if the history cannot show the probe's failure.
 	Check string `json:"check,omitempty"`
 	Out   string `json:"out"`
+	// Logs is the directory of the logs, which is private unless Options.ShareLogs is set.
+	Logs string `json:"logs,omitempty"`
 }
 
 // Baseline is the result of a failing script on the older build.

@@ -71,6 +71,8 @@ type SweepResult struct {
 	Verdict     verdict.Verdict `json:"verdict"`
 	Warnings    []string        `json:"warnings,omitempty"`
 	Out         string          `json:"out"`
+	// Logs has a directory with the logs of each directory in Out.
+	Logs string `json:"logs,omitempty"`
 }
 
 // Undecided is a probe without a verdict.
@@ -124,7 +126,7 @@ func begin(o *config.Config, jobs int, timeLimit time.Duration, names []string) 
 		return nil, play.Usage(err)
 	}
 	s := &search{began: time.Now(), timeLimit: timeLimit, precedents: decide.NewPrecedents(known), explainer: explain.New(known)}
-	s.summary = SweepResult{Format: result.Format, Target: o.Target, Out: o.Out, Undecided: []Undecided{}}
+	s.summary = SweepResult{Format: result.Format, Target: o.Target, Out: o.Out, Logs: o.LogsRoot(), Undecided: []Undecided{}}
 	return s, s.save(outcome.Basis{Interrupted: true})
 }
 

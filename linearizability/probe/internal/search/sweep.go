@@ -49,6 +49,8 @@ type sweeping struct {
 // Run runs the probes and groups their violations. It keeps result.SearchFile up to date, and returns
 // what it has found when ctx ends.
 func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
+	w = new(*w)
+	w.Options = config.WithPrivateLogs(w.Options)
 	first, err := w.configure(w.From)
 	switch {
 	case err != nil:
@@ -120,7 +122,7 @@ func (s *sweeping) runSeed(ctx context.Context, _ uint64) (none struct{}, err er
 	r := p.Result
 	interrupted := p.Status == outcome.Undecided && len(r.Violations) == 0 && ctx.Err() != nil
 	if r.Verdict == verdict.Pass && !p.Panicked.Load() || interrupted {
-		if err := result.Remove(c.Out); err != nil {
+		if err := c.Remove(); err != nil {
 			return none, err
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"io"
 	"maps"
 	"math"
-	"strings"
 	"sync"
 	"time"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/jsonl"
@@ -47,7 +47,7 @@ type Counts struct {
 // rise strictly. It is safe for concurrent use.
 type Recorder struct {
 	start  time.Time
-	redact *strings.Replacer
+	redact secrets.Replacer
 
 	mu        sync.Mutex
 	out       *bufio.Writer // keeps its first error for Flush
@@ -70,7 +70,7 @@ type Recorder struct {
 }
 
 // NewRecorder returns a recorder that passes the text of errors through redact.
-func NewRecorder(w io.Writer, redact *strings.Replacer) *Recorder {
+func NewRecorder(w io.Writer, redact secrets.Replacer) *Recorder {
 	s := &spool{out: w}
 	return &Recorder{start: time.Now(), redact: redact, spool: s, out: bufio.NewWriterSize(s, 8<<10), failures: map[int]string{}}
 }

@@ -9,11 +9,11 @@ package traffic
 import (
 	"context"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/operation"
@@ -47,7 +47,7 @@ type Options struct {
 	// Stuck, if not nil, lets a script record a wrong counter early, rather than keep those scripts waiting.
 	Stuck *StuckCounters
 	// Redact, if not nil, removes secrets from the broker's errors.
-	Redact *strings.Replacer
+	Redact secrets.Replacer
 	// Replied, if not nil, takes the latency of each request in a fault-free period.
 	Replied func(time.Duration)
 }

@@ -1,17 +1,21 @@
 package client
 
-import "purgelab/internal/secrets"
+import (
+	"os"
 
-// A Redactor removes the arguments of a command from what that program has written, because any may be a password.
+	"purgelab/internal/secrets"
+)
+
+// A Redactor removes the arguments and the environment of a command from what that program has written, because any may be a password.
 // Its zero value removes nothing.
 type Redactor struct{ filter *secrets.Filter }
 
 // NewRedactor returns the Redactor for a command. It spares the program, and the names of flags and of existing files.
 func NewRedactor(command []string) Redactor {
-	if len(command) < 2 {
+	if len(command) == 0 {
 		return Redactor{}
 	}
-	return Redactor{new(secrets.New(secrets.Sources{Arguments: command[1:], GoFlags: true}))}
+	return Redactor{new(secrets.New(secrets.Sources{Arguments: command[1:], Environment: os.Environ(), GoFlags: true}))}
 }
 
 // Text removes the arguments and their parts from an error or a diagnostic.

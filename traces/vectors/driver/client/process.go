@@ -35,17 +35,25 @@ const (
 type ExitError struct {
 	Status string // such as "exit status 1"
 	Stderr string // the cause, from its standard error
+	// Withheld, if set, takes the place of Stderr, and says where that is.
+	Withheld string
 }
 
 func (e *ExitError) Error() string {
-	if e.Stderr == "" {
+	switch {
+	case e.Withheld != "":
+		return fmt.Sprintf("the adapter ended with %s; %s", e.Status, e.Withheld)
+	case e.Stderr == "":
 		return "the adapter ended with " + e.Status
 	}
-	cause := e.Stderr
-	if !fatalMessage.MatchString(cause) { // the earlier lines are a traceback, or the log's diagnostics
-		cause = cause[strings.LastIndexByte(cause, '\n')+1:]
+	return fmt.Sprintf("the adapter ended with %s: %s", e.Status, excerpt.Message(e.cause()))
+}
+
+func (e *ExitError) cause() string {
+	if fatalMessage.MatchString(e.Stderr) {
+		return e.Stderr
 	}
-	return fmt.Sprintf("the adapter ended with %s: %s", e.Status, excerpt.Message(cause))
+	return e.Stderr[strings.LastIndexByte(e.Stderr, '\n')+1:] // the earlier lines are a traceback, or the log's diagnostics
 }
 
 // TimeoutError means that the adapter did not reply in time, and was killed.
@@ -76,6 +84,8 @@ type Process struct {
 	Command []string
 	Timeout time.Duration // for each request; the first includes the start of the process
 	Stderr  io.Writer     // if set, it gets the adapter's standard error
+	// ExitLogs, if set, takes the standard error of an adapter that has ended, which no error then quotes.
+	ExitLogs *ExitLogs
 	// MemoryLimit, unless it is 0, bounds the bytes of memory that the adapter and its children have.
 	MemoryLimit int64
 
@@ -137,7 +147,7 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 	case errors.Is(err, bufio.ErrBufferFull):
 		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", p.maxLine()>>20)}
 	case err != nil:
-		return adapter.Reply{}, p.end(exitGrace)
+		return adapter.Reply{}, p.withhold(p.end(exitGrace))
 	}
 	if request.Do == adapter.Close || request.Do == adapter.Crash {
 		p.stderr.forget() // the adapter has survived the errors so far
@@ -234,7 +244,9 @@ func (p *Process) start() error {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
-	p.redactor = NewRedactor(p.Command)
+	if p.redactor == (Redactor{}) {
+		p.redactor = NewRedactor(p.Command)
+	}
 	p.replies = bufio.NewReaderSize(&p.pipe, 1<<20)
 	p.pid.Store(int64(cmd.Process.Pid))
 	watching, stop := context.WithCancel(context.Background())
@@ -271,10 +283,18 @@ func (p *Process) end(grace time.Duration) *ExitError {
 	// The process is not reaped yet, so its ID still names its group.
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 	_ = p.cmd.Wait() // ProcessState has the outcome
-	exit := &ExitError{p.cmd.ProcessState.String(), p.redactor.Text(p.stderr.cause())}
+	exit := &ExitError{Status: p.cmd.ProcessState.String(), Stderr: p.redactor.Text(p.stderr.cause())}
 	p.pid.Store(0)
 	p.cmd = nil
 	return exit
+}
+
+// withhold moves the standard error of an exit to ExitLogs, if that is set.
+func (p *Process) withhold(exit *ExitError) *ExitError {
+	if p.ExitLogs == nil || exit.Stderr == "" {
+		return exit
+	}
+	return &ExitError{Status: exit.Status, Withheld: p.ExitLogs.save(exit)}
 }
 
 // PID returns the ID of the process, or 0 unless it runs. Any goroutine may call it.

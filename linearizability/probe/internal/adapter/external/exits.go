@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/model/operation"
 )
 
@@ -80,7 +79,7 @@ func kindOf(o *operation.Op) string {
 
 // exited returns the error for a request on which the adapter program exited without responding.
 func (b *broker) exited(ctx context.Context, kind string) error {
-	details := "see logs/" + logFile + b.lastLogLine() + b.firstRequestHints(kind)
+	details := b.Quote.See(filepath.Join(b.Logs, logFile)) + b.firstRequestHints(kind)
 	err := fmt.Errorf("%w; %s", adapter.ErrExited, details)
 	starting := kind == "create" && !(b.NodeCommand != "" && b.listens(ctx))
 	if !starting && kind != "delete" && b.exits.note(kind, false) {
@@ -96,11 +95,6 @@ func (b *broker) exited(ctx context.Context, kind string) error {
 func (b *broker) listens(ctx context.Context) bool {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.Addrs[0])
 	return err == nil && conn.Close() == nil
-}
-
-// lastLogLine quotes the end of the programs' standard error, which usually names the cause.
-func (b *broker) lastLogLine() string {
-	return cluster.QuoteLastLine(filepath.Join(b.Logs, logFile), b.Redact)
 }
 
 // firstRequestHints names the mistakes that end an adapter before its first response, or returns "" for a later request.

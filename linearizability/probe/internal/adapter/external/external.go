@@ -118,6 +118,11 @@ func invalid(f string, err error) error {
 	return fmt.Errorf("%w to %s: %w", adapter.ErrProtocol, f, err)
 }
 
+// invalidValue is invalid for an error that quotes a value of the response.
+func (b *broker) invalidValue(f string, err error) error {
+	return invalid(f, errors.New(b.redact(err.Error())))
+}
+
 // parse returns the value of a response line of the type "ok", and an error for any other.
 func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 	var response struct {
@@ -167,7 +172,7 @@ func (b *broker) checkEnvelope(f string, line []byte) {
 	_ = json.Unmarshal(line, &fields) // parse has parsed the line
 	for name := range fields {
 		if !slices.Contains([]string{"type", "value", "f"}, strings.ToLower(name)) {
-			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(name))
+			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(b.redact(name)))
 		}
 	}
 }
@@ -209,13 +214,13 @@ func (b *broker) parseAnswer(f string, o *operation.Op, response json.RawMessage
 		err = e.Err
 	}
 	if err != nil {
-		return nil, invalid(f, err)
+		return nil, b.invalidValue(f, err)
 	}
 	if !recording.Ops[0].HasAnswer() || recording.Restrictions != nil {
 		return nil, invalid(f, errors.New("code: expected a reply code of the contract; report any other error as the request's failure"))
 	}
 	for _, note := range recording.Notes {
-		b.Warn("in the adapter's response to %s, %s: %s", f, note.What, note.Why)
+		b.Warn("in the adapter's response to %s, %s: %s", f, b.redact(note.What), note.Why)
 	}
 	return &recording.Ops[0], nil
 }
@@ -264,7 +269,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 		err = d.validate(&b.contract)
 	}
 	if err != nil {
-		return adapter.Profile{}, invalid("create", err)
+		return adapter.Profile{}, b.invalidValue("create", err)
 	}
 	b.features = d.Features
 	b.fences, b.needsPositions = d.Fences, b.contract.HasOpaquePositions() && (d.Has(operation.FeaturePollOffset) || d.Has(operation.FeaturePurgeBelow))

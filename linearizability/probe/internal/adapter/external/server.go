@@ -1,7 +1,6 @@
 package external
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -32,13 +31,13 @@ func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) error
 		}
 	}
 	if command, log := config.CleanupCommand, filepath.Join(config.Logs, "cleanup.log"); command != "" {
-		c.OnClose(func() error { return cleanUp(command, values[0], log, config.Redact) })
+		c.OnClose(func() error { return cleanUp(command, values[0], log, config.Quote) })
 	}
 	return nil
 }
 
 // cleanUp runs the user's --cleanup-command. It takes no context, because an interrupted probe must clean up too.
-func cleanUp(command string, values placeholders, log string, redact *strings.Replacer) error {
+func cleanUp(command string, values placeholders, log string, quote cluster.Quote) error {
 	shell, err := shellCommand(values.expand(command))
 	if err != nil {
 		return err
@@ -54,7 +53,7 @@ func cleanUp(command string, values placeholders, log string, redact *strings.Re
 		return fmt.Errorf("--cleanup-command did not end within %s for the cluster %s", cleanupTimeout, values["cluster"])
 	}
 	if !p.Succeeded() {
-		return fmt.Errorf("--cleanup-command failed for the cluster %s: %s", values["cluster"], cmp.Or(cluster.LastLine(log, redact), "it printed nothing"))
+		return fmt.Errorf("--cleanup-command failed for the cluster %s; %s", values["cluster"], quote.See(log))
 	}
 	return nil
 }

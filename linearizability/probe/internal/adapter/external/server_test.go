@@ -70,7 +70,8 @@ func TestNodesShareANameAndNoPort(t *testing.T) {
 }
 
 func TestFailedCleanupNamesTheClusterAndTheCause(t *testing.T) {
-	c, _ := startNodes(t, 1, adapter.Config{NodeCommand: "sleep 600", CleanupCommand: "echo in use; false"})
+	quote := func(log string) string { return cluster.LastLine(log, strings.NewReplacer()) }
+	c, _ := startNodes(t, 1, adapter.Config{NodeCommand: "sleep 600", CleanupCommand: "echo in use; false", Quote: quote})
 	require.Regexp(t, `--cleanup-command failed for the cluster purgelab\w{12}.*in use`, c.Close())
 }
 

@@ -126,7 +126,7 @@ func format(ctx context.Context, java []string, n *cluster.Node, config string) 
 	case <-p.Done():
 	}
 	if !p.Succeeded() {
-		return fmt.Errorf("formatting the storage of %s failed; see logs/%s", n.Name, filepath.Base(log))
+		return fmt.Errorf("formatting the storage of %s failed; see the log %s", n.Name, filepath.Base(log))
 	}
 	return nil
 }

@@ -167,7 +167,7 @@ func (k *shrinking) trim(ctx, limited context.Context) *Shrunk {
 	}
 	if c.Reproduced == 0 {
 		c.Failure, c.Steps = s.Failure, s.Script
-		c.Warning = fmt.Sprintf("%s, neither alone nor with the scripts that shared its broker; %s and %s show the run that failed", k.whyNotReproduced(limited), result.HistoryFile, result.LogsDir)
+		c.Warning = fmt.Sprintf("%s, neither alone nor with the scripts that shared its broker; %s and the logs show the run that failed", k.whyNotReproduced(limited), result.HistoryFile)
 		return c
 	}
 	k.mu.Lock()

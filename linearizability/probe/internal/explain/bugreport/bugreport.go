@@ -196,7 +196,7 @@ func (f *failure) remarks() (all []string) {
 	case r != nil && r.Reproduced > 0:
 		s, disk = result.ScriptOf(r), r.DiskReplay
 		add("These steps showed a violation in %d of %d runs, each with a new topic and, unless the broker was already running, new servers.", r.Reproduced, r.Replays)
-		add("The directory %s has the history and the logs of this run.", code(result.ReplayDir))
+		add("The directory %s has the history of this run.", code(result.ReplayDir))
 	case r != nil:
 		add("No replay has repeated this failure, so this report describes the original run.")
 	case f.InSearch:

@@ -22,7 +22,7 @@ func TestVerbatim(t *testing.T) {
 // A script of a batch has only the files of its broker, which another probe has started.
 func TestFilesOfASharedBroker(t *testing.T) {
 	p := probe{&Directory{Recording: &play.Recording{
-		Config: config.Config{Options: config.Options{Nodes: 2, Out: t.TempDir()}},
+		Config: config.Config{Options: config.Options{Nodes: 2, Out: t.TempDir(), ShareLogs: true}},
 		Result: &result.Result{Topic: "topic", Verdict: verdict.Undecided},
 	}}}
 	require.NoError(t, os.CopyFS(p.Path(result.LogsDir), fstest.MapFS{

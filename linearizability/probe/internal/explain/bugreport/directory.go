@@ -27,12 +27,17 @@ func Create(dir string, r *play.Recording, owner *play.Output) (*Directory, erro
 	for _, warning := range r.Result.Warnings {
 		d.Warn("%s", warning)
 	}
-	err := result.Claim(dir, false)
+	err := d.Claim(false)
 	if err != nil {
 		return d, err
 	}
+	d.Result.Logs = d.LogsDir()
 	for name, text := range r.Logs {
-		err = errors.Join(err, output.WriteFile(filepath.Join(dir, result.LogsDir, name), text))
+		logs := d.LogsDir()
+		if filepath.Ext(name) == filepath.Ext(result.HistoryFile) { // of a further topic
+			logs = d.Path(result.LogsDir)
+		}
+		err = errors.Join(err, output.WriteFile(filepath.Join(logs, name), text))
 	}
 	if r.History != nil {
 		d.Result.Check = result.CheckCommand(dir)
@@ -51,5 +56,5 @@ func (d *Directory) Path(name string) string { return filepath.Join(d.Out, name)
 
 // ReadLog returns one file of the run's logs.
 func (d *Directory) ReadLog(name string) ([]byte, error) {
-	return os.ReadFile(filepath.Join(d.Out, result.LogsDir, name))
+	return os.ReadFile(filepath.Join(d.LogsDir(), name))
 }

@@ -54,8 +54,14 @@ func (p probe) fatalRequest() (first *operation.Op) {
 }
 
 // logs returns the panic in each node's log. With all set, it also returns the end of each log that has none.
+// Unless the user shares the logs, it only says where they are.
 func (p probe) logs(all bool) (sections []report.Section) {
 	const shownLines = 40
+	if !p.ShareLogs {
+		where := fmt.Sprintf("The logs of this run may hold passwords, so they are only in the private directory %s. With %s, a report quotes a node that has failed.",
+			code(p.LogsDir()), code("--share-logs"))
+		return []report.Section{{Paragraphs: []string{where}}}
+	}
 	for node := range p.Nodes {
 		name := cluster.NodeName(node) + ".log"
 		log, _ := p.ReadLog(name) // a missing log is shown as empty

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -35,8 +34,8 @@ type Options struct {
 	Disk string
 	// Owner, if not nil, is the only user besides root who can reach the nodes' directories. It needs root.
 	Owner *Owner
-	// Redact, if not nil, removes secrets from the quotations of a log.
-	Redact *strings.Replacer
+	// Quote is for the log of a node that has failed to start.
+	Quote Quote
 	// Warn, if not nil, takes what is suspicious about a node but no failure.
 	Warn func(format string, args ...any)
 }
@@ -77,7 +76,7 @@ type Cluster struct {
 	ports     []net.PacketConn
 	helpers   []*Process
 	cleanups  []func() error
-	redact    *strings.Replacer
+	quote     Quote
 	warn      func(format string, args ...any)
 
 	stopTimeout, closeTimeout time.Duration
@@ -88,7 +87,7 @@ type Cluster struct {
 
 // New creates the directories of the nodes. The caller must Close the cluster.
 func New(o Options) (_ *Cluster, err error) {
-	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn, redact: o.Redact}
+	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn, quote: o.Quote}
 	if c.logs, err = filepath.Abs(o.Logs); err != nil {
 		return nil, err
 	}
@@ -234,20 +233,20 @@ func (c *Cluster) Start(nodes []int) (err error) {
 
 // Exited returns an error for each node that has ended by itself. Those nodes count as
 // down afterwards.
-func (c *Cluster) Exited() []error { return c.exited(func(string) string { return "" }) }
+func (c *Cluster) Exited() []error { return c.exited(nil) }
 
 // FailedToStart is Exited for nodes that have served no request. It quotes the last line of their logs, which then
 // usually names the cause. After a later crash, that line is the end of a stack trace.
 func (c *Cluster) FailedToStart() []error {
-	return c.exited(func(log string) string { return QuoteLastLine(log, c.redact) })
+	return c.exited(c.quote)
 }
 
-func (c *Cluster) exited(quote func(log string) string) (errs []error) {
+func (c *Cluster) exited(quote Quote) (errs []error) {
 	for _, n := range c.Nodes {
 		if p := n.process.Load(); p != nil && !p.Running() && !p.trapped.Load() {
 			p.Kill() // kill any child processes that it left
 			n.process.Store(nil)
-			errs = append(errs, fmt.Errorf("%s %w (%s); see logs/%s%s", n.Name, ErrExited, p.cmd.ProcessState, filepath.Base(n.log), quote(n.log)))
+			errs = append(errs, fmt.Errorf("%s %w (%s); %s", n.Name, ErrExited, p.cmd.ProcessState, quote.See(n.log)))
 		}
 	}
 	return errs

@@ -4,24 +4,32 @@ import (
 	"bytes"
 	"io"
 	"os"
-	"strings"
+	"path/filepath"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/secrets"
 )
 
 // logTail is how many bytes at the end of a log are searched for its last line.
 const logTail = 4096
 
-// QuoteLastLine returns a clause that follows the name of a log and quotes its end, or "" if the log is empty.
-func QuoteLastLine(log string, redact *strings.Replacer) string {
-	if line := LastLine(log, redact); line != "" {
-		return ", which ends with: " + line
+// A Quote returns the last line of a log if an error may hold it, and otherwise "". nil quotes nothing.
+type Quote func(log string) string
+
+// See returns a clause that refers to a log.
+func (q Quote) See(log string) string {
+	clause := "see the log " + filepath.Base(log)
+	if q == nil {
+		return clause
 	}
-	return ""
+	if line := q(log); line != "" {
+		clause += ", which ends with: " + line
+	}
+	return clause
 }
 
-// LastLine returns the last line of a log in a form that is safe to print, or "". redact may be nil.
-func LastLine(log string, redact *strings.Replacer) string {
+// LastLine returns the last line of a log in a form that is safe to print, or "".
+func LastLine(log string, redact secrets.Replacer) string {
 	f, err := os.Open(log)
 	if err != nil {
 		return ""
@@ -29,9 +37,6 @@ func LastLine(log string, redact *strings.Replacer) string {
 	defer f.Close()
 	_, _ = f.Seek(-logTail, io.SeekEnd) // a shorter file is read from its start
 	tail, _ := io.ReadAll(io.LimitReader(f, logTail))
-	if redact != nil {
-		tail = []byte(redact.Replace(string(tail)))
-	}
-	tail = bytes.TrimSpace(tail)
+	tail = bytes.TrimSpace([]byte(redact.Replace(string(tail))))
 	return excerpt.Message(string(tail[bytes.LastIndexByte(tail, '\n')+1:]))
 }

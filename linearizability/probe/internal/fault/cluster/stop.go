@@ -121,7 +121,7 @@ func (c *Cluster) awaitShutdown(interrupt <-chan struct{}, logged map[int]int64)
 			how = fmt.Errorf("it was still running %s after SIGTERM (--settle-timeout raises that limit)", c.stopTimeout)
 		}
 		if how != nil {
-			errs = append(errs, fmt.Errorf("%s %w: %w; see logs/%s", n.Name, ErrShutdown, how, filepath.Base(n.log)))
+			errs = append(errs, fmt.Errorf("%s %w: %w; see the log %s", n.Name, ErrShutdown, how, filepath.Base(n.log)))
 		}
 	}
 	return errors.Join(errs...)

@@ -60,7 +60,7 @@ func TestHangFailsAShutdown(t *testing.T) {
 	c := running(t, "trap '' TERM; "+serve)
 	c.stopTimeout = 20 * time.Millisecond
 	_, err := c.Stop(nil, []int{0}, syscall.SIGTERM)
-	require.EqualError(t, err, "node-1 did not shut down cleanly: it was still running 20ms after SIGTERM (--settle-timeout raises that limit); see logs/node-1.log")
+	require.EqualError(t, err, "node-1 did not shut down cleanly: it was still running 20ms after SIGTERM (--settle-timeout raises that limit); see the log node-1.log")
 	require.Zero(t, c.Nodes[0].PID())
 }
 

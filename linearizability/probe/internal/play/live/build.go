@@ -12,7 +12,6 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
@@ -99,7 +98,7 @@ func (b *build) playBatch(ctx context.Context, shared *Batch) {
 	var nodes *Deployment
 	if err == nil {
 		defer removeTemporary(b.Output, host.Out)
-		if err = result.Claim(host.Out, false); err == nil && host.Local() && shared.Fresh {
+		if err = host.Claim(false); err == nil && host.Local() && shared.Fresh {
 			nodes, err = b.Start(ctx, host)
 		} else if err == nil && host.Local() {
 			nodes, err = b.Acquire(ctx, host)

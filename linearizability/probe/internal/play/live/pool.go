@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/result"
 )
 
 // Pool keeps brokers running for later probes. It is safe for concurrent use.
@@ -73,12 +72,12 @@ func (pool *Pool) Close() {
 	pool.idle = nil
 }
 
-// CopyLogs copies the nodes' logs and configurations to p's output directory.
+// CopyLogs copies the nodes' logs and configurations to p's directory of logs.
 func (d *Deployment) CopyLogs(p *Probe) {
-	if err := os.CopyFS(p.Path(result.LogsDir), os.DirFS(d.logs)); err != nil {
+	if err := os.CopyFS(p.LogsDir(), os.DirFS(d.logs)); err != nil {
 		p.Warn("could not keep the logs: %v", err)
 	}
-	p.RedactLogs(p.Path(result.LogsDir))
+	p.RedactLogs(p.LogsDir())
 }
 
 // removeTemporary removes a directory of a replay, or warns that it remains.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/result"
 )
 
 // Premise is what the faults of a disk assume: that the broker keeps its state in the data directories. A broker that keeps
@@ -62,16 +62,17 @@ func userPlacesData(c *config.Config) bool {
 
 func findOutside(ctx context.Context, c config.Config, out *play.Output) (part string, err error) {
 	c.Faults, c.Script, c.Vary, c.Log, c.Progress, c.Replied = []string{fault.Kill.Name}, nil, false, nil, nil, nil
+	kept := c.LogsDir()
 	if c.Out, err = os.MkdirTemp("", "purgelab-rollback-"); err != nil {
 		return "", err
 	}
 	defer removeTemporary(out, c.Out)
-	if err := result.Claim(c.Out, false); err != nil {
+	if err := c.Claim(false); err != nil {
 		return "", err
 	}
 	p := New(c)
 	p.Owner = out
-	nodes, err := Deploy(ctx, p, p.Path(result.LogsDir))
+	nodes, err := Deploy(ctx, p, p.LogsDir())
 	if err != nil {
 		return "", err
 	}
@@ -84,17 +85,20 @@ func findOutside(ctx context.Context, c config.Config, out *play.Output) (part s
 	}
 	part, err = p.target(nodes, false).FindOutside(ctx, p.Topic.describe())
 	if errors.Is(err, cluster.ErrExited) { // that error refers to logs which are about to be removed
-		err = fmt.Errorf("a node %w%s", cluster.ErrExited, lastLines(p, nodes))
+		err = fmt.Errorf("a node %w%s", cluster.ErrExited, keepLogs(p, nodes, kept))
 	}
 	return part, err
 }
 
-// lastLines returns a clause for each node that quotes the end of its log.
-func lastLines(p *Probe, nodes *Deployment) (text string) {
+// keepLogs copies the nodes' logs to a directory, and returns a clause for each that refers to it.
+func keepLogs(p *Probe, nodes *Deployment, dir string) (text string) {
+	logs := p.ReadLogs(nil)
 	for _, n := range nodes.Nodes {
-		if line := cluster.LastLine(filepath.Join(nodes.logs, n.Name+".log"), p.Secrets().Foreign); line != "" {
-			text += fmt.Sprintf("; the log of %s ends with: %s", n.Name, line)
+		kept := filepath.Join(dir, "rollback-"+n.Name+".log")
+		if err := output.WriteFile(kept, logs[n.Name+".log"]); err != nil {
+			p.WarnOfLeftover("could not keep the logs: %v", err)
 		}
+		text += "; " + cluster.Quote(p.QuoteLog).See(kept)
 	}
 	return text
 }

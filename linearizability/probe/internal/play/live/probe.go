@@ -95,17 +95,27 @@ func (p *Probe) Check(ctx context.Context) error {
 	if f := fault.Needing(p.Faults, fault.Script); f != nil && p.Script == nil {
 		return play.Usage(fmt.Errorf("the fault %s needs --exhaustive, or a script that names its call", f.Name))
 	}
-	if err := result.Claim(p.Out, p.Force); err != nil {
+	if err := p.Claim(p.Force); err != nil {
 		return play.Usage(err)
 	}
-	p.alone = true
+	p.alone, p.Result.Logs = true, p.LogsDir()
 	p.Incomplete = p.Guard(func() error { return p.record(ctx) })
-	p.RedactLogs(p.Path(result.LogsDir))
+	p.RedactLogs(p.LogsDir())
 	if errors.Is(p.Incomplete, play.ErrUsage) {
-		return play.Usage(errors.New(p.Redact(p.Incomplete)))
+		return play.Usage(errors.New(p.Redact(p.Incomplete) + p.whereLogsAre()))
 	}
 	p.Decide(ctx)
 	return nil
+}
+
+// whereLogsAre returns the clause that ends an error after which no report names the logs. It is "" if there are none.
+func (p *Probe) whereLogsAre() string {
+	for _, text := range readLogs(p.LogsDir()) {
+		if len(text) > 0 && !p.InSearch {
+			return " (the logs are in " + p.LogsDir() + ")"
+		}
+	}
+	return ""
 }
 
 // Abandon leaves a probe that could not run undecided, and returns it.
@@ -126,7 +136,7 @@ func (p *Probe) Path(name string) string { return filepath.Join(p.Out, name) }
 func (p *Probe) record(ctx context.Context) (err error) {
 	local := p.Shared
 	if local == nil && p.Local() {
-		if local, err = Deploy(ctx, p, p.Path(result.LogsDir)); err != nil {
+		if local, err = Deploy(ctx, p, p.LogsDir()); err != nil {
 			return err
 		}
 		defer local.close(p.Output)

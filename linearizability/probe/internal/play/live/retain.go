@@ -13,9 +13,9 @@ import (
 // maxLogBytes bounds what is kept of one log of a replay. The end is kept.
 const maxLogBytes = 256 << 10
 
-// ReadLogs returns the logs in p's output directory, and those of the nodes unless that is nil.
+// ReadLogs returns the logs of p, and those of the nodes unless that is nil.
 func (p *Probe) ReadLogs(nodes *Deployment) play.Logs {
-	logs := readLogs(p.Path(result.LogsDir))
+	logs := readLogs(p.LogsDir())
 	if nodes != nil {
 		maps.Copy(logs, readLogs(nodes.logs))
 	}

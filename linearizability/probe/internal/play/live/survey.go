@@ -37,7 +37,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 		return nil, err
 	}
 	c.Out, c.Log = result.ScriptDir(root.Out, 0), root.Log
-	if err := result.Claim(c.Out, false); err != nil {
+	if err := c.Claim(false); err != nil {
 		return nil, err
 	}
 	s, err := pl.inspect(ctx, New(c))
@@ -45,10 +45,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 		s, err = pl.inspect(ctx, New(c))
 	}
 	if err != nil {
-		if !errors.Is(err, play.ErrUsage) {
-			err = fmt.Errorf("%w (in %s)", err, c.Out)
-		}
-		return nil, err
+		return nil, fmt.Errorf("%w%s", err, New(c).whereLogsAre())
 	}
 	for _, r := range pl.fatal {
 		s.Violations, s.Cases = append(s.Violations, r), slices.DeleteFunc(s.Cases, func(name string) bool { return name == r.Script.Case() })
@@ -63,7 +60,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 	pl.tryKeepingProcesses(ctx, s)
 	pl.reportDeviations(ctx, s)
 	pl.tryCleaner(ctx, s)
-	return s, result.Remove(c.Out)
+	return s, c.Remove()
 }
 
 // leaveOutFatalTrials takes the error of a survey, and repeats each failed trial on a new broker. A trial that makes

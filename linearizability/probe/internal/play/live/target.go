@@ -14,7 +14,6 @@ import (
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/result"
 )
 
 // target describes the probe's broker to the runner. nodes is nil unless the probe has started it. A broker that
@@ -47,7 +46,7 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 	return &runner.Target{
 		Timeout: p.Timeout,
 		Nemesis: fault.Nemesis{
-			FaultCommand: p.FaultCommand, HealCommand: p.HealCommand, Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(),
+			FaultCommand: p.FaultCommand, HealCommand: p.HealCommand, Logs: p.LogsDir(), Cluster: nodes.Processes(),
 			Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault, Background: p.background,
 			PortsUnknown: !p.KnowsPorts(),
 		},

@@ -17,7 +17,6 @@ import (
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -60,8 +59,8 @@ func (t *Topic) Open(open func(adapter.Config) (adapter.Broker, error), nodes *D
 
 func (t *Topic) config(warn func(string, ...any)) adapter.Config {
 	p, c := t.probe, t.probe.AdapterConfig()
-	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.Path(result.LogsDir), cmp.Or(p.Log, io.Discard), warn
-	c.Redact = p.Secrets().Foreign
+	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.LogsDir(), cmp.Or(p.Log, io.Discard), warn
+	c.Redact, c.Quote = p.Secrets().Foreign, p.QuoteLog
 	c.Doubt = func(err error) { p.doubt.CompareAndSwap(nil, &err) }
 	return c
 }
@@ -189,6 +188,7 @@ func (t *Topic) TryAppend(ctx context.Context) (_ *operation.Position, acknowled
 
 func (t *Topic) selectContract(profile *adapter.Profile) error {
 	p, r := t.probe, t.probe.Result
+	profile.Version = p.Secrets().Foreign.Replace(profile.Version)
 	r.Version, r.Semantics = profile.Version, profile.Semantics
 	allow, _ := p.Waivers("")
 	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, allow))))

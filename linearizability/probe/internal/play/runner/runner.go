@@ -7,9 +7,9 @@ package runner
 import (
 	"context"
 	"io"
-	"strings"
 	"time"
 
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
@@ -42,7 +42,7 @@ type Topic struct {
 	// Options configure its clients, and must have a Contract.
 	traffic.Options
 	// Secrets, if not nil, redacts the errors in its history.
-	Secrets *strings.Replacer
+	Secrets secrets.Replacer
 }
 
 // Job is a script with its topic.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
@@ -44,7 +45,7 @@ func (t *Target) connect(topic Topic, job Job, m *member) *Session {
 	if job.Script != nil {
 		history, s.recording.Played = io.MultiWriter(&s.history, history), make([]script.Played, len(job.Script.Steps)+1)
 	}
-	recorder := traffic.NewRecorder(history, cmp.Or(topic.Secrets, strings.NewReplacer()))
+	recorder := traffic.NewRecorder(history, cmp.Or[secrets.Replacer](topic.Secrets, strings.NewReplacer()))
 	recorder.Declare(topic.Contract.Declaration())
 	if b, ok := topic.Broker.(adapter.Fencing); ok && t.Nemesis.Cluster != nil {
 		recorder.Fence(b)
