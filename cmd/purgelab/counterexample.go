@@ -19,8 +19,6 @@ import (
 	"purgelab/traces/tlc/models"
 )
 
-var counterexampleKind = output.Beginning("the scenario of a counterexample", `# purgelab trace behaviours `)
-
 // roundTrip is the result of replaying a TLC counterexample on the implementation and validating
 // the resulting trace.
 type roundTrip struct {
@@ -46,7 +44,7 @@ type roundTrip struct {
 
 // writeCounterexample turns TLC's counterexample for model m into a scripted scenario, and runs that
 // scenario on the implementation.
-func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m models.Model, dir string) error {
+func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m models.Model, dir string, force bool) error {
 	b, property, err := behaviours.Counterexample(cmd.Context(), tool, spec, m)
 	if err != nil && interrupted(cmd.Context(), err) {
 		return undecidedError("interrupted")
@@ -94,7 +92,8 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 			t.Reasons = append(t.Reasons, fmt.Sprintf("trace rejected at event %d (%s): %s", x.Line-1, x.Event.Action, x.Reason))
 		}
 	}
-	if err := output.Write(t.File, counterexampleKind, output.Bytes(c.Text)); err != nil {
+	unedited := output.Forceable(output.CopyOf("the scenario of this counterexample", []byte(c.Text)), force)
+	if err := output.Write(t.File, unedited, output.Bytes(c.Text)); err != nil {
 		return usageError("--out: %w", err)
 	}
 	if jsonWanted(cmd) {

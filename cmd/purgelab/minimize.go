@@ -206,10 +206,7 @@ func (f *minimizeFlags) save(out string, r *minimize.Result, lost *lostwrite.Rep
 
 // scenarioKind says which file --scenario may replace.
 func (f *minimizeFlags) scenarioKind() output.Kind {
-	if f.force {
-		return output.Claimed
-	}
-	return output.Beginning("a minimized scenario", `scenario: .*\nsays: \w+ holds\.\nreplicas: `)
+	return output.Forceable(output.Sealed("an unedited scenario of minimize"), f.force)
 }
 
 func (f *minimizeFlags) saveScenario(ctx context.Context, r *minimize.Result) error {
@@ -218,7 +215,7 @@ func (f *minimizeFlags) saveScenario(ctx context.Context, r *minimize.Result) er
 	if err != nil {
 		return err
 	}
-	return output.Write(f.scenario, f.scenarioKind(), output.Bytes(text))
+	return output.Write(f.scenario, f.scenarioKind(), output.Bytes(output.Seal(text)))
 }
 
 func printMinimized(w io.Writer, r *minimize.Result, lost *lostwrite.Report, out string) error {

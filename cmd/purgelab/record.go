@@ -70,7 +70,8 @@ Exit codes: 0 pass, 1 the history is not linearizable, 2 undecided, 3 bad usage.
 	}
 	fs := cmd.Flags()
 	fs.StringSliceVar(&f.Bootstrap, "bootstrap", nil, "the `HOST:PORT` of one or more brokers (required)")
-	fs.StringVar(&f.Out, "out", "", "write the history to this `file`, which may replace only an earlier recording (required)")
+	fs.StringVar(&f.Out, "out", "", "write the history to this `file` (required)")
+	fs.BoolVar(&f.Force, "force", false, "replace an earlier recording in --out")
 	fs.StringVar(&f.Listen, "listen", "127.0.0.1:0", "the proxy's `HOST:PORT`; each further broker gets a free port of that host")
 	fs.Var(f.mechanism, "sasl", "SASL mechanism of the recorder's own requests: "+f.mechanism.list())
 	completeChoices(cmd, "sasl", f.mechanism)

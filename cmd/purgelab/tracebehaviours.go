@@ -15,6 +15,7 @@ type behavioursFlags struct {
 	tracefiles.Selection
 	model, out     string
 	counterexample bool
+	force          bool
 }
 
 func newTraceBehavioursCmd() *cobra.Command {
@@ -66,6 +67,7 @@ searches only the paths that replicas can follow, and is undecided if scenarios 
 	f.BoolVar(&o.Cover, "cover", false, "cover every transition of the model")
 	f.BoolVar(&o.counterexample, "counterexample", false, "convert the model's counterexample into a scenario")
 	f.StringVar(&o.out, "out", "", "`directory` for the output files")
+	f.BoolVar(&o.force, "force", false, "with --counterexample: replace a scenario that differs")
 	addSpecFlag(cmd)
 	return cmd
 }
@@ -90,7 +92,7 @@ func writeBehaviours(cmd *cobra.Command, o behavioursFlags) error {
 		return err
 	}
 	if o.counterexample {
-		return writeCounterexample(cmd, tool, spec, m, o.out)
+		return writeCounterexample(cmd, tool, spec, m, o.out, o.force)
 	}
 	total := o.Count
 	if o.Cover {

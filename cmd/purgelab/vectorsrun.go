@@ -41,7 +41,7 @@ type vectorsRun struct {
 	replica           bool
 	posix, failFast   bool
 	fullDisk          bool
-	showStderr        bool
+	showStderr, force bool
 	jobs, segmentMiB  int
 	timeout           time.Duration
 	junit             junitFlag
@@ -75,6 +75,7 @@ malformed file or a malformed reply.`,
 	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+strings.Join(waivableNames(), ", "))
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
+	flags.BoolVar(&f.force, "force", false, "let --write-known replace a list that has your comments")
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
@@ -173,7 +174,10 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	return exitWith(code)
 }
 
-var knownKind = output.Beginning("a list that --write-known wrote", `\x{feff}?# Known failures, for purgelab vectors run`)
+// knownKind says which file --write-known may replace.
+func (f *vectorsRun) knownKind() output.Kind {
+	return output.Forceable(output.Kind{Name: "a list as --write-known wrote it", Matches: play.IsWrittenList}, f.force)
+}
 
 // listFailures writes the list of known failures, unless the run has ended early.
 func (f *vectorsRun) listFailures(cmd *cobra.Command, outcomes []play.Outcome) error {
@@ -184,7 +188,7 @@ func (f *vectorsRun) listFailures(cmd *cobra.Command, outcomes []play.Outcome) e
 		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended early\n", f.writeKnown)
 		return nil
 	}
-	if err := output.Write(f.writeKnown, knownKind, func(w io.Writer) error { return play.WriteKnown(w, outcomes...) }); err != nil {
+	if err := output.Write(f.writeKnown, f.knownKind(), func(w io.Writer) error { return play.WriteKnown(w, outcomes...) }); err != nil {
 		return usageError("--write-known: %w", err)
 	}
 	return nil
@@ -236,7 +240,7 @@ func (f *vectorsRun) options() (o play.Options, err error) {
 		}
 		o.Waive = append(o.Waive, vectors.Guarantee(name))
 	}
-	if err := prepareOutput("write-known", f.writeKnown, knownKind); err != nil {
+	if err := prepareOutput("write-known", f.writeKnown, f.knownKind()); err != nil {
 		return o, err
 	}
 	if f.known != "" {

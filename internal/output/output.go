@@ -45,10 +45,13 @@ func Check(path string, kind Kind) error {
 		return &Error{err}
 	}
 	defer f.Close()
-	if !kind.Matches(f) {
-		return Refuse("%s exists and is not %s, so it is not replaced", path, kind.Name)
+	switch {
+	case kind.Matches(f):
+		return nil
+	case kind.Remedy != "":
+		return Refuse("%s exists and is not %s, so it is not replaced; %s", path, kind.Name, kind.Remedy)
 	}
-	return nil
+	return Refuse("%s exists and is not %s, so it is not replaced", path, kind.Name)
 }
 
 // Prepare calls Check and creates the file's directory, so that a command can refuse a bad path before

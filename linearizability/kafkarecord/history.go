@@ -30,16 +30,27 @@ type historyFile struct {
 
 var recordingKind = output.Beginning("a recording", regexp.QuoteMeta(signature))
 
-// checkReplaceable returns an error if something other than a recording or an empty file is at the path.
-func checkReplaceable(path string) error {
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+// checkReplaceable returns an error unless the path is free, or has an empty file. A race cannot be recorded again,
+// so only force gives up an earlier recording.
+func checkReplaceable(path string, force bool) error {
+	info, absent := os.Stat(path)
+	if absent == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file", path)
 	}
-	return output.Check(path, recordingKind)
+	if err := output.Check(path, recordingKind); err != nil {
+		return err
+	}
+	if absent == nil && info.Size() > 0 && !force {
+		return output.Refuse("%s holds an earlier recording; choose another file, or replace it with --force", path)
+	}
+	return nil
 }
 
 // createHistory begins a history. Until it is closed it declares itself an excerpt, because it lacks the open requests.
-func createHistory(path string) (*historyFile, error) {
+func createHistory(path string, force bool) (*historyFile, error) {
+	if err := checkReplaceable(path, force); err != nil { // another recorder may have begun since the first check
+		return nil, err
+	}
 	file, err := output.Create(path, recordingKind)
 	if err != nil {
 		return nil, err

@@ -378,13 +378,18 @@ func TestFinalReadWithoutALoginPreventsAPass(t *testing.T) {
 	require.Contains(t, strings.Join(finish(t, r).Errors, "\n"), "require a login")
 }
 
-func TestOnlyARecordingIsReplaced(t *testing.T) {
+func TestOnlyARecordingIsReplacedAndOnlyByForce(t *testing.T) {
 	o := Options{Bootstrap: []string{stubBroker(t, nil)}, Listen: "127.0.0.1:0", Out: filepath.Join(t.TempDir(), "history"), Patience: time.Second}
-	for range 2 {
-		stop(t, must(Start(t.Context(), o)))
-	}
-	require.NoError(t, os.WriteFile(o.Out, []byte("notes"), 0o644))
+	stop(t, must(Start(t.Context(), o)))
+	earlier := must(os.ReadFile(o.Out))
 	_, err := Start(t.Context(), o)
+	require.ErrorContains(t, err, "holds an earlier recording")
+	require.Equal(t, earlier, must(os.ReadFile(o.Out)))
+
+	o.Force = true
+	stop(t, must(Start(t.Context(), o)))
+	require.NoError(t, os.WriteFile(o.Out, []byte("notes"), 0o644))
+	_, err = Start(t.Context(), o)
 	require.ErrorContains(t, err, "is not a recording")
 	require.Equal(t, "notes", string(must(os.ReadFile(o.Out))))
 }

@@ -57,8 +57,9 @@ type Options struct {
 	Bootstrap []string
 	// Listen is the address that stands for the first of them. The other listeners get free ports of its host.
 	Listen string
-	// Out is the path of the history. An existing file is replaced only if it is an earlier recording.
-	Out string
+	// Out is the path of the history. An existing file is replaced only if it is an earlier recording, and Force is set.
+	Out   string
+	Force bool
 	// Allow lists allowances that the history declares besides those that the recorder finds necessary.
 	Allow []string
 	// SASL, if not nil, authenticates the recorder's own requests. Clients authenticate themselves.
@@ -124,7 +125,7 @@ func Start(ctx context.Context, o Options) (*Recorder, error) {
 }
 
 func (r *Recorder) start(ctx context.Context) error {
-	if err := checkReplaceable(r.options.Out); err != nil {
+	if err := checkReplaceable(r.options.Out, r.options.Force); err != nil {
 		return err
 	}
 	if err := r.listenForBootstrap(); err != nil {
@@ -134,7 +135,7 @@ func (r *Recorder) start(ctx context.Context) error {
 		return err
 	}
 	answered := r.survey(ctx)
-	file, err := createHistory(r.options.Out)
+	file, err := createHistory(r.options.Out, r.options.Force)
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func newScript(t *testing.T, brokers int) *script {
 	r := &Recorder{began: time.Now(), cluster: newCluster(), decompressor: kgo.DefaultDecompressor()}
 	r.options.Out = filepath.Join(t.TempDir(), "history.jsonl")
 	var err error
-	r.history, err = createHistory(r.options.Out)
+	r.history, err = createHistory(r.options.Out, false)
 	require.NoError(t, err)
 	connect := func(broker string) scriptedBroker {
 		r.accepted++

@@ -61,7 +61,7 @@ func asset(names ...string) string {
 }
 
 // Kind recognizes a page by its head and the first variable of its style sheet.
-var Kind = output.Beginning("a page of purgelab", `(?s)<!doctype html>\n<html lang="en">\n<head>\n.*?</title>\n<style>.*?--paper: #`)
+var Kind = output.Page
 
 // Write writes the page. It writes nothing if reading a timeline fails.
 func Write(w io.Writer, p Page) error {

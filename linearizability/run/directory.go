@@ -135,6 +135,9 @@ func CheckDir(dir string) error {
 			return output.Refuse("%s has been edited, so it is not replaced", file)
 		}
 	}
+	if page := filepath.Join(dir, ReportFile); slices.Contains(files, page) {
+		return output.Check(page, output.Page)
+	}
 	return nil
 }
 

@@ -95,6 +95,22 @@ func ReadKnown(file string) (Known, error) {
 	return known, nil
 }
 
+const knownHeader = "# Known failures, for purgelab vectors run --known."
+
+// IsWrittenList reports whether a text has only lines that WriteKnown writes. A run cannot restore any other, such as a comment.
+func IsWrittenList(r io.Reader) bool {
+	lines := bufio.NewScanner(r)
+	if !lines.Scan() || strings.TrimPrefix(lines.Text(), "\ufeff") != knownHeader {
+		return false
+	}
+	for lines.Scan() {
+		if line := strings.TrimSpace(lines.Text()); line != "" && (line[0] == '#' || !knownLine.MatchString(line)) {
+			return false
+		}
+	}
+	return lines.Err() == nil
+}
+
 // WithCalls returns the list with other names for its calls.
 func (k Known) WithCalls(rename func(call string) string) Known {
 	entries := Known{}
@@ -114,7 +130,7 @@ func WriteKnown(w io.Writer, outcomes ...Outcome) error {
 		}
 	}
 	slices.Sort(lines)
-	_, err := io.WriteString(w, "# Known failures, for purgelab vectors run --known.\n"+strings.Join(slices.Compact(lines), ""))
+	_, err := io.WriteString(w, knownHeader+"\n"+strings.Join(slices.Compact(lines), ""))
 	return err
 }
 
