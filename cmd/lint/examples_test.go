@@ -74,7 +74,32 @@ func TestGoPageQuotesTheExamples(t *testing.T) {
 	}
 }
 
-// outsideModule is a user's module, which has the lines for go.mod that the manual gives.
+// go mod tidy also loads the tests of the packages that a module imports, but ignores the replacements of their modules.
+func TestDependentOfATestedLibraryStaysTidy(t *testing.T) {
+	const usesBoth = "\n\nimport (\n\t_ \"example.com/mylog\"\n\t_ \"purgelab/linearizability/verdict\"\n)\n"
+	module := newOutsideModule(t)
+	module.write("log_test.go", "package purgetest"+usesBoth)
+	module.write("../../dependent/go.mod", "module example.com/dependent\ngo 1.22\nrequire example.com/mylog v0.0.0\nreplace example.com/mylog => ../mylog\n")
+	module.write("../../dependent/main.go", "package dependent\n\nimport _ \"example.com/mylog\"\n")
+	offline := func(dir string, args ...string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Dir, cmd.Env = filepath.Join(module.dir, dir), append(os.Environ(), "GOWORK=off", "GOPROXY=off")
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	for dir, args := range map[string]string{".": "list -mod=mod -test -deps", "..": "mod tidy -diff", "../../dependent": "mod tidy"} {
+		out, err := offline(dir, strings.Fields(args)...)
+		require.NoError(t, err, out)
+	}
+
+	module.write("../log_test.go", "package mylog_test"+usesBoth)
+	module.write("../go.mod", "module example.com/mylog\ngo 1.22\nrequire purgelab v0.0.0\nreplace purgelab => ../purgelab\n")
+	out, err := offline("../../dependent", "mod", "tidy")
+	require.Error(t, err, "the same test in the library's own module must break its dependent")
+	require.Contains(t, out, `malformed module path "purgelab"`)
+}
+
+// outsideModule is the nested module that the manual adds to a user's library.
 type outsideModule struct {
 	t   *testing.T
 	dir string
@@ -83,12 +108,14 @@ type outsideModule struct {
 func newOutsideModule(t *testing.T) outsideModule {
 	root, err := filepath.Abs(checkout)
 	require.NoError(t, err)
-	lines := regexp.MustCompile("(?s)```gomod\n(.*?)```").FindStringSubmatch(readCheckout(t, goPage))
-	require.NotNil(t, lines, "%s has no gomod block", goPage)
-	version := regexp.MustCompile(`(?m)^go .*\n`).FindString(readCheckout(t, "go.mod"))
+	goMod := regexp.MustCompile("(?s)```gomod\n(.*?)```").FindStringSubmatch(readCheckout(t, goPage))
+	require.NotNil(t, goMod, "%s has no gomod block", goPage)
+	require.Contains(t, goMod[1], regexp.MustCompile(`(?m)^go .*\n`).FindString(readCheckout(t, "go.mod")))
 
-	m := outsideModule{t, t.TempDir()}
-	m.write("go.mod", "module example.com/broker\n"+version+strings.Replace(lines[1], "../purgelab", `"`+root+`"`, 1))
+	m := outsideModule{t, filepath.Join(t.TempDir(), "mylog", "purgetest")}
+	m.write("../go.mod", "module example.com/mylog\n\ngo 1.22\n")
+	m.write("../log.go", "package mylog\n")
+	m.write("go.mod", strings.Replace(goMod[1], "../../purgelab", `"`+root+`"`, 1))
 	m.write("go.sum", readCheckout(t, "go.sum"))
 	return m
 }

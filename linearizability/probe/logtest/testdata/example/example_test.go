@@ -1,4 +1,4 @@
-// Copy this file into your module, and run go test. docs/go.md has the lines for go.mod.
+// Copy this file into a nested module, and run go test. docs/go.md has its go.mod.
 package example
 
 import (
