@@ -36,6 +36,8 @@ type Options struct {
 	Owner *Owner
 	// Quote is for the log of a node that has failed to start.
 	Quote Quote
+	// Interrupt, once it is closed, keeps Close from waiting for a node that still holds its disk.
+	Interrupt <-chan struct{}
 	// Warn, if not nil, takes what is suspicious about a node but no failure.
 	Warn func(format string, args ...any)
 }
@@ -60,6 +62,8 @@ type Node struct {
 	log     string
 	process atomic.Pointer[Process] // nil while the node is down
 	disk    powerfs.Volume
+	// abandoned is set once an interrupt has detached the disk.
+	abandoned bool
 	// latestPID is the ID of the latest process. Unlike the other fields, the proxies may read it.
 	latestPID atomic.Int64
 	// latest is that process, for the disk to kill. starting guards it, and is held during a start.
@@ -77,6 +81,7 @@ type Cluster struct {
 	helpers   []*Process
 	cleanups  []func() error
 	quote     Quote
+	interrupt <-chan struct{}
 	warn      func(format string, args ...any)
 
 	stopTimeout, closeTimeout time.Duration
@@ -87,7 +92,7 @@ type Cluster struct {
 
 // New creates the directories of the nodes. The caller must Close the cluster.
 func New(o Options) (_ *Cluster, err error) {
-	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn, quote: o.Quote}
+	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn, quote: o.Quote, interrupt: o.Interrupt}
 	if c.logs, err = filepath.Abs(o.Logs); err != nil {
 		return nil, err
 	}
@@ -219,6 +224,9 @@ func (c *Cluster) Start(nodes []int) (err error) {
 		if n.process.Load() != nil || nodes != nil && !slices.Contains(nodes, i) {
 			continue
 		}
+		if n.abandoned {
+			return errAbandoned
+		}
 		n.starting.Lock()
 		n.latest, err = startProcess(n.disk, n.Command, n.Dir, n.log, nil, nil)
 		n.process.Store(n.latest)
@@ -281,6 +289,9 @@ func (c *Cluster) LosePower(nodes []int, state powerfs.State, r *rand.Rand) (tot
 	unchanged := 0
 	for _, i := range nodes {
 		n := c.Nodes[i]
+		if n.abandoned {
+			return total, errAbandoned
+		}
 		loss, err := n.disk.LosePower(state, r)
 		if errors.Is(err, powerfs.ErrNoChange) {
 			unchanged++
@@ -306,6 +317,9 @@ func (c *Cluster) LosePower(nodes []int, state powerfs.State, r *rand.Rand) (tot
 // if that crash was a power loss.
 func (c *Cluster) Restore(node int, files powerfs.Files, simulated, rebooted bool) error {
 	n := c.Nodes[node]
+	if n.abandoned {
+		return errAbandoned
+	}
 	if err := n.disk.(*powerfs.Disk).Restore(files, simulated); err != nil || !rebooted {
 		return err
 	}
@@ -368,15 +382,7 @@ func (c *Cluster) OnClose(f func() error) { c.cleanups = append(c.cleanups, f) }
 
 // Close kills all processes, unmounts the disks and removes the data directories.
 func (c *Cluster) Close() error {
-	var errs []error
-	for _, n := range c.Nodes {
-		if p := n.process.Load(); p != nil {
-			p.Kill()
-		}
-		if n.disk != nil {
-			errs = append(errs, n.disk.Unmount())
-		}
-	}
+	errs := []error{release(c.interrupt, c.Nodes, (*Node).killAndUnmount)}
 	for _, cleanup := range slices.Backward(c.cleanups) {
 		errs = append(errs, cleanup())
 	}

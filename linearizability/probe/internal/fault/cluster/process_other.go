@@ -2,6 +2,11 @@
 
 package cluster
 
-import "syscall"
+import (
+	"errors"
+	"syscall"
+)
 
 func processAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+func detach(string) error { return errors.ErrUnsupported }

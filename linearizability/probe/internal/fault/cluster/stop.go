@@ -55,11 +55,13 @@ func (c *Cluster) Stop(interrupt <-chan struct{}, nodes []int, signal syscall.Si
 	if running = c.Signal(nodes, signal); signal != syscall.SIGKILL {
 		err = c.awaitShutdown(interrupt, logged)
 	}
+	var stopped []*Node
 	for _, i := range nodes {
-		n := c.Nodes[i]
-		if p := n.process.Load(); p != nil {
-			p.Kill()
-			n.process.Store(nil)
+		stopped = append(stopped, c.Nodes[i])
+	}
+	_ = release(interrupt, stopped, (*Node).kill) // kill does not fail
+	for _, n := range stopped {
+		if p := n.process.Swap(nil); p != nil {
 			c.checkDown(interrupt, n, p)
 		}
 	}

@@ -41,7 +41,7 @@ type Deployment struct {
 func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	nodes, err := cluster.New(cluster.Options{
 		Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), Owner: p.DataOwnerIDs,
-		Warn: cmp.Or(p.Owner, p.Output).WarnNow, Quote: p.QuoteLog,
+		Warn: cmp.Or(p.Owner, p.Output).WarnNow, Quote: p.QuoteLog, Interrupt: ctx.Done(),
 	})
 	if err != nil {
 		return nil, err

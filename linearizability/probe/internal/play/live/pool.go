@@ -66,9 +66,11 @@ func (pool *Pool) Release(d *Deployment, healthy bool) {
 
 // Close stops the idle brokers. No other call may be running.
 func (pool *Pool) Close() {
+	var all sync.WaitGroup
 	for _, d := range pool.idle {
-		pool.Release(d, false)
+		all.Go(func() { pool.Release(d, false) })
 	}
+	all.Wait()
 	pool.idle = nil
 }
 
