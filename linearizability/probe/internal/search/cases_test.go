@@ -166,3 +166,12 @@ func TestGroupThatIsNotShrunkHasItsSteps(t *testing.T) {
 	require.False(t, s.Groups[0].Reproduced)
 	require.Contains(t, strings.Join(s.Groups[0].Steps, "; "), "delete-records")
 }
+
+func TestTimeLimitBoundsTheSurvey(t *testing.T) {
+	for limit, want := range map[time.Duration]time.Duration{time.Minute: time.Minute, time.Second: minSurveyTime} {
+		s := (&world{silent: true}).search(t, Exhaustive{TimeLimit: limit}, 0)
+		require.Equal(t, want, s.ended)
+		require.Equal(t, verdict.Undecided, s.Verdict)
+		require.Contains(t, s.Reason, "the survey of the broker's features did not end within "+want.String())
+	}
+}

@@ -47,7 +47,7 @@ type Exhaustive struct {
 	// Steps bounds the requests of a script, unless a pass requires that script. 0 means that only the time limit ends the probe.
 	Steps int
 	// TimeLimit is the time, from the first batch, after which no script begins. 0 means no limit if Steps is set, and
-	// otherwise DefaultTimeLimit for the scripts that a pass does not require.
+	// otherwise DefaultTimeLimit for the scripts that a pass does not require. It also bounds the survey before the first batch.
 	TimeLimit time.Duration
 	// Jobs is the number of batches at a time. 0 selects a number that suits the broker.
 	Jobs int
@@ -125,7 +125,7 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 	replays := reduce.New(newPlayer(*root, e.out, x.Jobs), root, e.out)
 	e.judge, e.reports = decide.NewJudge(replays, e.precedents), e.explainer.Scripts(replays)
 
-	survey, err := replays.Survey(ctx)
+	survey, err := e.survey(ctx, replays)
 	if err == nil {
 		err = e.makePlan(ctx, survey)
 	}
@@ -149,6 +149,31 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 		e.basis.Obstacle = e.premise.Doubt(ctx, *root, e.out)
 	}
 	return &e.summary, errors.Join(e.err, e.update(ctx.Err() != nil || e.err != nil), e.writePage())
+}
+
+// A survey gets at least this long, because no script can run without it. A JVM or a cluster needs more.
+const minSurveyTime, minSlowSurveyTime = 20 * time.Second, 2 * time.Minute
+
+// survey finds out what the broker supports, within the user's time limit.
+func (e *exploring) survey(ctx context.Context, player play.Player) (*play.Survey, error) {
+	if e.TimeLimit == 0 || e.harness != nil {
+		return player.Survey(ctx)
+	}
+	limit := max(e.TimeLimit, minSurveyTime)
+	if e.root.Adapter.SlowStart || e.root.Nodes > 1 {
+		limit = max(limit, minSlowSurveyTime)
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	s, err := player.Survey(limited)
+	if limited.Err() == nil || ctx.Err() != nil || errors.Is(err, play.ErrUsage) {
+		return s, err
+	}
+	late := fmt.Errorf("the survey of the broker's features did not end within %s; raise --time-limit", limit)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", late, err)
+	}
+	return nil, late // its last trials were cut short
 }
 
 // configure validates the options. The faults of the result are verbs of steps.

@@ -46,6 +46,8 @@ type world struct {
 	// busy is the share of the runs that a busy machine leaves incomplete, and pace the time that a batch takes.
 	busy float64
 	pace time.Duration
+	// silent is set if the broker never answers the survey.
+	silent bool
 
 	config config.Config
 	jobs   int
@@ -65,7 +67,11 @@ type world struct {
 	active, mostActive int
 }
 
-func (w *world) Survey(context.Context) (*play.Survey, error) {
+func (w *world) Survey(ctx context.Context) (*play.Survey, error) {
+	if w.silent {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	t := exhaustive.Topic{Profile: profileOf(w.own)}
 	return &play.Survey{Options: exhaustive.Options{Default: t, Lifecycle: t, Topics: 60, CheapBatches: true}}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -42,6 +43,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 	}
 	s, err := pl.inspect(ctx, New(c))
 	for pl.leaveOutFatalTrials(ctx, err) {
+		root.Say("starting the broker again, to survey its features without %s", strings.Join(pl.lacking, ", "))
 		s, err = pl.inspect(ctx, New(c))
 	}
 	if err != nil {
@@ -71,8 +73,11 @@ func (pl *Player) leaveOutFatalTrials(ctx context.Context, err error) (again boo
 		return false
 	}
 	for _, feature := range slices.Sorted(maps.Keys(trials.Cases)) {
+		pl.root.Say("the trial of %s got no answer; repeating it on a new broker, to see whether it makes a node fail", feature)
 		r := pl.Play(ctx, play.Conditions{Placement: play.Alone}, pl.caseScript(trials.Cases[feature]))[0]
-		if r.LostNode() {
+		if ctx.Err() != nil {
+			return false
+		} else if r.LostNode() {
 			pl.fatal = append(pl.fatal, r)
 		} else if !trials.Alone || errors.Is(err, cluster.ErrExited) {
 			continue
