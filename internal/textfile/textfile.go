@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 )
 
 // ReadAll decodes r as NewReader does. It stops with an error as soon as the text
@@ -41,4 +42,9 @@ func ReadFile(name string, limitMiB int) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return text, nil
+}
+
+// Lines splits a text at each LF, CRLF or CR.
+func Lines(text string) []string {
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 }

@@ -13,6 +13,7 @@ import (
 
 	"purgelab/internal/excerpt"
 	"purgelab/internal/spelling"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/internal/fields"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/fault"
@@ -60,7 +61,7 @@ func newParser() parser {
 // Parse reads a script. Errors name the file and the line.
 func Parse(file, text string) (*Script, error) {
 	p := newParser()
-	for i, line := range SplitLines(text) {
+	for i, line := range textfile.Lines(text) {
 		p.own = p.own || strings.TrimSpace(line) == ownSteps
 		line, _, _ = strings.Cut(line, "#")
 		if words := strings.Fields(line); len(words) > 0 {
@@ -89,11 +90,6 @@ func Parse(file, text string) (*Script, error) {
 		return nil, fmt.Errorf("%s: a script with %s can have only one topic", excerpt.Escape(file), NoWriteBack)
 	}
 	return s, nil
-}
-
-// SplitLines returns the lines of a script's text, as Step.Line numbers them.
-func SplitLines(text string) []string {
-	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 }
 
 func (p *parser) line(number int, words []string) (err error) {

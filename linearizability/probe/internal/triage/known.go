@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/model/broker"
 )
@@ -63,7 +63,7 @@ func readComments(s *source.Script) *Known {
 	if match := title.FindStringSubmatch(s.Text); match != nil && (&broker.Violation{Class: broker.Class(match[1])}).Promise() != "" {
 		k.Classes = []broker.Class{broker.Class(match[1]).Harm()}
 	}
-	for i, line := range script.SplitLines(s.Text) {
+	for i, line := range textfile.Lines(s.Text) {
 		line = strings.TrimSpace(line)
 		rest := func(prefix string) string { return strings.TrimPrefix(line, prefix) }
 		switch statement, others, replaceable := strings.Cut(line, alternatives); {

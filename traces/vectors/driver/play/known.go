@@ -1,17 +1,16 @@
 package play
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/textfile"
 	"purgelab/traces/vectors"
 )
 
@@ -70,27 +69,26 @@ func parseKnown(line string) (_ knownFailure, ok bool) {
 	return knownFailure{fields[1], step, vectors.Guarantee(fields[3]), fields[4], fields[5], faultStep, fields[7]}, true
 }
 
+// maxKnownMiB bounds the size of a list.
+const maxKnownMiB = 256
+
 // ReadKnown reads a list that WriteKnown wrote. It skips empty lines, and comments that begin with "#".
 func ReadKnown(file string) (Known, error) {
-	f, err := os.Open(file)
+	text, err := textfile.ReadFile(file, maxKnownMiB)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	known, lines := Known{}, bufio.NewScanner(f)
-	for n := 1; lines.Scan(); n++ {
-		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
+	known := Known{}
+	for i, line := range textfile.Lines(string(text)) {
+		line = strings.TrimSpace(strings.TrimPrefix(line, textfile.BOM)) // of lists that were concatenated
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		entry, ok := parseKnown(line)
 		if !ok {
-			return nil, fmt.Errorf("%s:%d: %s is not a line that --write-known writes", file, n, excerpt.Value(line))
+			return nil, fmt.Errorf("%s:%d: %s is not a line that --write-known writes", file, i+1, excerpt.Value(line))
 		}
 		known[entry] = true
-	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return known, nil
 }
@@ -99,16 +97,17 @@ const knownHeader = "# Known failures, for purgelab vectors run --known."
 
 // IsWrittenList reports whether a text has only lines that WriteKnown writes. A run cannot restore any other, such as a comment.
 func IsWrittenList(r io.Reader) bool {
-	lines := bufio.NewScanner(r)
-	if !lines.Scan() || strings.TrimPrefix(lines.Text(), "\ufeff") != knownHeader {
+	text, err := textfile.ReadAll(r, maxKnownMiB)
+	lines := textfile.Lines(string(text))
+	if err != nil || strings.TrimSpace(lines[0]) != knownHeader {
 		return false
 	}
-	for lines.Scan() {
-		if line := strings.TrimSpace(lines.Text()); line != "" && (line[0] == '#' || !knownLine.MatchString(line)) {
+	for _, line := range lines[1:] {
+		if line := strings.TrimSpace(line); line != "" && (line[0] == '#' || !knownLine.MatchString(line)) {
 			return false
 		}
 	}
-	return lines.Err() == nil
+	return true
 }
 
 // WithCalls returns the list with other names for its calls.
