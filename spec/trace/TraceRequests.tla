@@ -183,14 +183,17 @@ ReplyReports(e, q, x) ==
          [] e.k = "purge"   -> e.g <= q.g /\ e.g <= x.g
          [] OTHER           -> x.ok
 
-(* Reply e is the one that its op must get. In an older trace, an op without
-   effect may be refused by its session, or be a retry of any equal request. *)
-ReplyIsDecided(e, asked, decided) ==
+(* Reply e is the one that its op must get once the ops up to `last` are committed.
+   A purge whose condition has failed is done when a later purge commits. In an older
+   trace, an op without effect may be refused by its session, or be a retry of any
+   equal request. *)
+ReplyIsDecided(e, asked, decided, last) ==
     LET q == asked[e.op]
         by == decided[e.op].by
         unsure == q.seen \in {"none", "never"}
     IN IF e.k = "other" THEN unsure \/ by = 0 \/ ~decided[by].ok
        ELSE \/ by # 0 /\ ReplyReports(e, q, decided[by])
+            \/ e.k = "purge" /\ \E n \in e.op + 1 .. last : decided[n].e.k = "purge" /\ ReplyReports(e, q, decided[n])
             \/ unsure /\ \E n \in 1 .. e.op - 1 : SameRequest(asked[n], q) /\ ReplyReports(e, q, decided[n])
 
 (* The fields of a rejection's report, for op n with request q and outcome x. *)
