@@ -14,6 +14,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/record"
@@ -76,10 +78,12 @@ func (m Member) Forget() error {
 	return m.FS.SyncDir("member.opened.remove.dirsync", m.Dir)
 }
 
-// CheckJournal returns corruption if the directory of a journal that was opened before is missing or empty.
+// CheckJournal returns corruption if the directory of a journal that was opened before is missing, or has
+// only what a failed write of a record has left.
 func (m Member) CheckJournal() error {
 	names, err := m.FS.List(m.Journal)
-	if len(names) > 0 || err != nil && !errors.Is(err, vfs.ErrNotExist) {
+	finished := func(name string) bool { return !strings.HasSuffix(name, ".tmp") }
+	if slices.ContainsFunc(names, finished) || err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return err
 	}
 	return &corrupt.Error{File: m.Journal, What: "journal", Want: "the files that this member has opened before", Got: "none"}

@@ -15,6 +15,7 @@ func TestOnlyAJournalWithAFileIsRecorded(t *testing.T) {
 	m := Member{FS: crashfs.New().FS(), Dir: "p0", ID: 1, DataDir: ".", Journal: "p0/journal"}
 	require.NoError(t, m.FS.Mkdir("test", m.Dir))
 	require.NoError(t, m.FS.Mkdir("test", m.Journal))
+	require.NoError(t, record.Write(m.FS, "test", m.Journal+"/end.tmp", m.Identity, nil))
 	for _, hasFile := range []bool{false, true} {
 		if hasFile {
 			require.NoError(t, record.Write(m.FS, "test", m.Journal+"/end", m.Identity, nil))
