@@ -59,7 +59,8 @@ func differ(a, b *op.Request) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	return a.Kind != b.Kind || !slices.Equal(a.Payloads, b.Payloads) || a.Key != b.Key || a.At != b.At || a.Bare != b.Bare ||
+	sameAt := a.Bare == b.Bare && (a.At == b.At || a.Bare && a.At.Offset == b.At.Offset)
+	return a.Kind != b.Kind || !slices.Equal(a.Payloads, b.Payloads) || a.Key != b.Key || !sameAt ||
 		a.Strategy != b.Strategy || a.Reset != b.Reset || a.Max != b.Max || a.AutoCommit != b.AutoCommit ||
 		a.Timestamp != b.Timestamp || !reflect.DeepEqual(a.Expected, b.Expected)
 }

@@ -20,12 +20,16 @@ func Fingerprint(req *op.Request) uint64 {
 	if req.Original != 0 {
 		return req.Original
 	}
+	at := req.At
+	if req.Bare {
+		at = op.Position{Offset: at.Offset}
+	}
 	var h xxhash.Digest
 	var buffer [128]byte
 	h.Reset()
 	// The writes of a hash never fail.
 	_, _ = h.Write(codec.AppendRequest(buffer[:0], &op.Request{
-		Kind: req.Kind, Key: req.Key, At: req.At, Bare: req.Bare, Strategy: req.Strategy, Reset: req.Reset,
+		Kind: req.Kind, Key: req.Key, At: at, Bare: req.Bare, Strategy: req.Strategy, Reset: req.Reset,
 		Max: req.Max, AutoCommit: req.AutoCommit, Timestamp: req.Timestamp, Expected: req.Expected,
 	}))
 	for _, p := range req.Payloads {
