@@ -30,7 +30,7 @@ func TestRunWithoutAReplyIsNoPass(t *testing.T) {
 		Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
 	}).Unanswered())
 
-	s := Settings{Seed: 1, Replicas: 1, Ops: 20, Plan: &faults.Plan{Faults: []faults.Fault{{At: 1, For: 10, Kind: faults.Rot, Replicas: []int{1}, Record: "*"}}}}
+	s := Settings{Seed: 1, Replicas: 1, Ops: 20, Plan: &faults.Plan{Faults: []faults.Fault{{At: 1, For: 10, Kind: faults.Rot, Replicas: []int{1}, Record: "member"}}}}
 	r := mustRun(t, s)
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.True(t, r.Unanswered())

@@ -81,8 +81,7 @@ func TestWeaknessesOfOtherPolicies(t *testing.T) {
 		seed       uint64
 		properties []string
 	}{
-		{33, []string{"GenerationMonotone"}},
-		{163, []string{"StartMonotone", "LatestMonotone"}},
+		{163, []string{"GenerationMonotone", "StartMonotone", "LatestMonotone"}},
 		{80, []string{"NextContract"}},
 	} {
 		s := run.Settings{Seed: c.seed, Design: "reset-record", Messages: replicated, Bookmarks: replicated, Faults: string(faults.OneProcess), Ops: 200}
