@@ -103,7 +103,7 @@ func excuseCases() map[string]excuseCase {
 			forgery: loseWritesInProcessCrashes, forgeryFails: "loss-without-fault",
 		},
 		withoutReply: {
-			rightly: Settings{Design: "ordered", Replicas: 1, Plan: plan(faults.Fault{At: 1, For: 10, Kind: faults.Rot, Replicas: []int{1}, Record: "*"}, outage(faults.ProcessCrash, 1))},
+			rightly: Settings{Design: "ordered", Replicas: 1, Plan: plan(faults.Fault{At: 1, For: 10, Kind: faults.Rot, Replicas: []int{1}, Record: "member"}, outage(faults.ProcessCrash, 1))},
 			harm:    failLaterBoots,
 			wrongly: Settings{Design: "ordered", Replicas: 1, Plan: plan(unusedLie, earlyCrash)}, forgery: claimCorruption, forgeryFails: "replica-finds-corruption",
 		},
