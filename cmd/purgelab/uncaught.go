@@ -63,7 +63,7 @@ var defectExamples = map[string]string{
 	"concurrent-purge-proposals":           "run --seed 1 --faults network",
 	"damaged-record-absent":                "run --seed 4 --replicas 1 --design reset-record --faults damaged-record",
 	"delete-moves-bookmarks":               "run --seed 1 --design advance --faults network",
-	"deleted-messages-transferred":         "run --seed 7 --design advance --faults all --compact-ops 4",
+	"deleted-messages-transferred":         "run --seed 8 --design advance --faults all --compact-ops 4",
 	"deletion-not-replayed":                "run --seed 1 --design advance --faults all",
 	"dirsync-failure-ignored":              "run --seed 5 --replicas 1 --design reset-record --faults cleanup",
 	"duplicate-purge-wipes":                "run --seed 53 --faults power",
