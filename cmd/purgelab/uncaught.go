@@ -122,5 +122,5 @@ var defectExamples = map[string]string{
 	"unlink-failure-ignored":               "run --seed 3 --replicas 1 --design reset-record --faults cleanup",
 	"vote-before-sync":                     "run --seed 2 --faults power",
 	"whole-batch-deleted":                  "run --seed 2 --design advance --faults network",
-	"withdrawn-snapshot-fetched":           "run --seed 8 --faults all --compact-ops 4",
+	"withdrawn-snapshot-fetched":           "run --seed 3 --faults all --compact-ops 4",
 }
