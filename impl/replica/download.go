@@ -104,7 +104,8 @@ func (d *download) requestMissing() {
 	f := d.fetch
 	q := f.parts.Ask()
 	if f.pull != nil {
-		if q = f.pull.Ask(true); q == nil {
+		q = f.pull.Ask(true)
+		if q == nil {
 			return // everything has arrived
 		}
 	}

@@ -256,7 +256,8 @@ func (o *offers) sendBasePart(to int, from op.Number) (err error) {
 		p.Segments = append(p.Segments, wireSpan(s))
 	}
 	if l.base != nil {
-		if p.First = l.base.First(); p.First <= from && from <= l.baseLast() {
+		p.First = l.base.First()
+		if p.First <= from && from <= l.baseLast() {
 			if p.Entries, err = l.base.Entries(from, l.baseLast()+1, applyBytes); err != nil {
 				return err
 			}

@@ -23,7 +23,8 @@ func PrivateBeside(output string) *Private { return &Private{output: output} }
 // Create creates the directory at its first call, and returns its path.
 func (p *Private) Create() (string, error) {
 	p.once.Do(func() {
-		if p.path = p.sibling(); p.output == "" || !makePrivate(p.path) {
+		p.path = p.sibling()
+		if p.output == "" || !makePrivate(p.path) {
 			p.path, p.err = os.MkdirTemp("", "purgelab-private-")
 		}
 	})

@@ -55,7 +55,8 @@ func (s *Settings) completeVaried() error {
 	if err := d.Complete(); err != nil {
 		return err
 	}
-	if s.Plan, s.Timeout = d.Plan, d.Timeout; s.Variant != "" {
+	s.Plan, s.Timeout = d.Plan, d.Timeout
+	if s.Variant != "" {
 		s.Variant = d.Variant
 	}
 	return nil

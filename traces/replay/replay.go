@@ -94,7 +94,8 @@ func follow(b *behaviours.Behaviour, defects defect.Set, performed func(*driver,
 		if state, err = t.decodeState(&b.Acts[i]); err != nil {
 			return nil, err
 		}
-		if a.after = state; a.Action != behaviours.Init {
+		a.after = state
+		if a.Action != behaviours.Init {
 			err := d.perform(t, a)
 			performed(d, &b.Acts[i])
 			if err != nil {
@@ -169,7 +170,8 @@ func replayGroup(b *behaviours.Behaviour, design replica.Design, defects defect.
 		if err := cmp.Or(err, state.check(g), checkRequired(complete, Parameters(b.Design, true)[a.Action])); err != nil {
 			return nil, err
 		}
-		if a.after = state; a.Action != behaviours.Init {
+		a.after = state
+		if a.Action != behaviours.Init {
 			if err := g.perform(t, a); err != nil {
 				return asDifference(a.Action, err)
 			}

@@ -57,7 +57,8 @@ func Open(o Options) (*Journal, Report, error) {
 		index: make([]ref, from.last-from.op), seq: from.seq, syncedSeq: from.seq, syncedOp: from.op, number: from.number - 1,
 	}
 	var endDamage error
-	if j.recorded, endDamage = readEnd(o.FS, o.Dir, o.Identity); endDamage != nil && !errors.Is(endDamage, corrupt.ErrCorrupt) {
+	j.recorded, endDamage = readEnd(o.FS, o.Dir, o.Identity)
+	if endDamage != nil && !errors.Is(endDamage, corrupt.ErrCorrupt) {
 		return nil, r, fmt.Errorf("journal: open: %w", endDamage)
 	}
 	var numbers []uint32

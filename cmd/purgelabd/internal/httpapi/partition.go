@@ -142,11 +142,13 @@ func (s *Server) newReply(request *op.Request, from *op.Reply) *reply {
 			r.Position = r.Next
 		}
 	case op.GetBookmark:
-		if r.Found = &from.Found; from.Found {
+		r.Found = &from.Found
+		if from.Found {
 			r.Position = from.Position.String()
 		}
 	case op.ListOffsets:
-		if r.Found = &from.Found; from.Found {
+		r.Found = &from.Found
+		if from.Found {
 			r.Position = s.place(from.Position)
 		}
 		if from.Found && request.Which == op.OffsetForTimestamp {

@@ -118,7 +118,8 @@ func (m *Model) newAckNode(key string, from, to int) *ackNode {
 
 func (m *Model) summarize(key string, got *machine.Message) ackSummary {
 	s := noRequests
-	if s.polls = m.pollsOf(key, got); s.polls == noPeriod {
+	s.polls = m.pollsOf(key, got)
+	if s.polls == noPeriod {
 		s.undelivered = true
 		return s
 	}

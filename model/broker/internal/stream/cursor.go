@@ -195,7 +195,8 @@ func (x *streamStep) blindPoll() {
 // acknowledge applies an ack or a nak of individual messages to the consumer's cursor.
 func (x *streamStep) acknowledge() {
 	if x.model.mayBeStale(x.Index) {
-		if x.variants = 2; x.Variant == 1 {
+		x.variants = 2
+		if x.Variant == 1 {
 			return
 		}
 	}
@@ -223,7 +224,8 @@ func (x *streamStep) acknowledgeThrough() {
 		x.advance(min(offsets.Of(x.Ask.At)+1, x.end))
 		return
 	}
-	if x.variants = x.live.len() + 1; x.Variant > 0 {
+	x.variants = x.live.len() + 1
+	if x.Variant > 0 {
 		x.advance(x.live.at(x.Variant-1).Offset + 1)
 	}
 }

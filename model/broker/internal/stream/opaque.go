@@ -44,7 +44,8 @@ func (x *streamStep) unrecordedOffset() int64 {
 	if n, _ := m.PlacedAt(x.end); n < len(m.ByPosition) {
 		vacant = vacant[:len(vacant)-len(notBelow(vacant, m.ByPosition[n].At))]
 	}
-	if x.variants = len(vacant) + 1; x.Variant == 0 {
+	x.variants = len(vacant) + 1
+	if x.Variant == 0 {
 		return x.end
 	}
 	return vacant[x.Variant-1]

@@ -425,7 +425,8 @@ func (x *streamStep) sampledEnd(candidates entryList) int64 {
 		return x.end
 	}
 	survivors := candidates.withoutBelow(x.live.at(first).Offset)
-	if x.variants = survivors.len() + 1; x.Variant == 0 || x.Variant > survivors.len() {
+	x.variants = survivors.len() + 1
+	if x.Variant == 0 || x.Variant > survivors.len() {
 		return x.end
 	}
 	return survivors.at(survivors.len() - x.Variant).Offset

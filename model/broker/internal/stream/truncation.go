@@ -72,7 +72,8 @@ func (x *streamStep) closeLedgers() {
 	if x.model.Ledgers {
 		placed, ledger := x.model.ByPosition, current>>offsets.EntryBits
 		next, _ := slices.BinarySearchFunc(placed, x.end, func(m *machine.Message, at int64) int { return cmp.Compare(m.At, at) })
-		if current = x.end; next < len(placed) && placed[next].At>>offsets.EntryBits == ledger {
+		current = x.end
+		if next < len(placed) && placed[next].At>>offsets.EntryBits == ledger {
 			current = ledger << offsets.EntryBits
 		}
 	}
