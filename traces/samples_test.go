@@ -265,7 +265,7 @@ var rewrite = os.Getenv("REWRITE") != ""
 var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	accepted, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
-	require.Len(t, accepted, 15)
+	require.Len(t, accepted, 16)
 	for _, path := range accepted {
 		list = append(list, readSample(t, path))
 	}
