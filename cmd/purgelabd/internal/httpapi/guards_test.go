@@ -161,13 +161,56 @@ func TestStalledUploadsDoNotStarveOthers(t *testing.T) {
 	}
 }
 
+func limitedTo(t *testing.T, connections string) client {
+	args := []string{"--max-connections", connections, "--request-timeout", "1h"}
+	return client{t, servertest.Start(t, servertest.Options{Args: func(int) []string { return args }}).Nodes[0].HTTP}
+}
+
+const statusRequest = "GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n"
+
 func TestTooManyConnectionsAreRefused(t *testing.T) {
-	node := servertest.Start(t, servertest.Options{Args: func(int) []string { return []string{"--max-connections", "1"} }}).Nodes[0]
-	c := client{t, node.HTTP}
-	const status = "GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n"
-	first := c.send(status)
-	require.Equal(t, 200, c.statusOf(first))
-	c.check(c.try("GET /status", nil, nil), 503, overloaded)
-	first.Close()
+	c := limitedTo(t, "1")
+	// A second connection is served only if the first has been silent for a second.
+	for {
+		began := time.Now()
+		first := c.send(statusRequest)
+		served := c.statusOf(first) == 200
+		r := c.try("GET /status", nil, nil)
+		first.Close()
+		if served && time.Since(began) < time.Second {
+			c.check(r, 503, overloaded)
+			break
+		}
+	}
 	c.want("GET /status", ``, 200, `{}`)
+}
+
+func TestStalledConnectionsDoNotLockOthersOut(t *testing.T) {
+	for name, sent := range map[string]string{
+		"before a request": "",
+		"in the headers":   purgeHead,
+		"in a small body":  purgeHead + "Content-Length: 30\r\n\r\n{",
+		"in a large body":  purgeHead + "Content-Length: 30000\r\n\r\n{",
+		"after a request":  statusRequest,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := limitedTo(t, "2")
+			c.send(sent)
+			c.send(sent)
+			c.want("GET /status", ``, 200, `{}`)
+		})
+	}
+}
+
+func TestConnectionThatWaitsForTheNodeIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	args := []string{"--max-connections", "1", "--request-timeout", "3s"}
+	alone := servertest.New(t, servertest.Options{Nodes: 3, Args: func(int) []string { return args }}).Nodes[0]
+	alone.Start()
+	c := client{t, alone.HTTP}
+	waiting := c.send("POST /v1/register-purger HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	time.Sleep(2 * time.Second)
+	c.try("GET /status", nil, nil)
+	require.Equal(t, 504, c.statusOf(waiting))
 }

@@ -123,14 +123,18 @@ func (w logWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// excess is the context key whose value says whether a connection was accepted beyond the limit on
-// connections.
-type excess struct{}
+// connection describes the connection of a request. Its zero value is its key in the request's context.
+type connection struct {
+	socket net.Conn
+	excess bool // it was accepted beyond the limit on connections
+}
+
+func connectionOf(r *http.Request) connection { return r.Context().Value(connection{}).(connection) }
 
 // Serve accepts connections until Close, and then returns nil.
 func (s *Server) Serve(l *listen.Listener) error {
-	s.http.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
-		return context.WithValue(ctx, excess{}, l.Full())
+	s.http.ConnContext = func(ctx context.Context, socket net.Conn) context.Context {
+		return context.WithValue(ctx, connection{}, connection{socket: socket, excess: l.Full()})
 	}
 	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -161,7 +165,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, methods map[strin
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithTimeout(r.Context(), s.config.Timeout)
 	defer cancel()
+	done := listen.Serving(connectionOf(r).socket)
 	response, err := methods[r.Method](c)
+	done()
 	c.lease.Sending(func() { _ = http.NewResponseController(w).SetWriteDeadline(time.Now()) })
 	s.finish(w, r, began, response, err)
 }
@@ -171,7 +177,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, methods map[strin
 func (s *Server) admit(r *http.Request, methods map[string]endpoint) error {
 	site := r.Header.Get("Sec-Fetch-Site")
 	switch {
-	case r.Context().Value(excess{}) == true:
+	case connectionOf(r).excess:
 		return refuse(op.Transient, "too many connections")
 	// The server serves no web pages, so every request from a page is cross-origin. Browsers send
 	// Origin with every method but GET and HEAD, and those two change nothing.

@@ -116,7 +116,9 @@ func (c *conn) readRequests() (err error) {
 
 // respond completes a request and writes its response.
 func (c *conn) respond(r *request) error {
+	done := listen.Serving(c.socket)
 	resp, err := r.complete()
+	done()
 	r.count(resp, err)
 	if resp == nil {
 		return err

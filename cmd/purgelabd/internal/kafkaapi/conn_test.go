@@ -19,6 +19,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
+const maxConnections = 100
+
 // serve starts a node, and an additional Kafka server on that node with the limits in config.
 func serve(t *testing.T, config kafkaapi.Config) (addr string, node *servertest.Node) {
 	node = servertest.Start(t, servertest.Options{}).Nodes[0]
@@ -35,7 +37,7 @@ func serveOn(t *testing.T, node *servertest.Node, config kafkaapi.Config, adjust
 	for _, f := range adjust {
 		f(s)
 	}
-	go func() { served <- s.Serve(listen.Limit(l, 100, nil)) }()
+	go func() { served <- s.Serve(listen.Limit(l, maxConnections, nil)) }()
 	t.Cleanup(func() {
 		s.Close()
 		require.NoError(t, <-served)
@@ -105,6 +107,24 @@ func TestSlowClientsAreDisconnected(t *testing.T) {
 		_, err := deaf.Write(encode(fetchRequest("t", 2<<20, 0)))
 		return err != nil
 	})
+}
+
+func TestStalledConnectionsAreReplacedAndWaitingFetchesAreNot(t *testing.T) {
+	addr, _ := serve(t, kafkaapi.Config{Budget: listen.NewBudget(64 << 20), TransferTimeout: time.Hour})
+	consumer, fetch := dial(t, addr), fetchRequest("t", 1<<20, 0)
+	consumer.do(fetch)
+	fetch.MinBytes, fetch.MaxWaitMillis = 1, 30_000
+	consumer.send(fetch)
+	for range 2 { // the second round replaces the whole first one
+		for range maxConnections - 1 {
+			_, err := dial(t, addr).Write(encode(produceRequest("t", batchOfSizes(1000)))[:100])
+			require.NoError(t, err)
+		}
+		time.Sleep(1500 * time.Millisecond) // they have stalled by then
+	}
+
+	require.Zero(t, produced(dial(t, addr).do(produceRequest("t", batchOfSizes(1))))[0].ErrorCode)
+	require.Len(t, recordsOf(t, fetched(consumer.receive(fetch))[0], 0), 1)
 }
 
 func TestOverloadIsRetriable(t *testing.T) {

@@ -13,8 +13,6 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 )
 
 // ErrExposed is the refusal to listen beyond loopback without mutual TLS.
@@ -75,66 +73,4 @@ func Loopback(host string) bool {
 func Wildcard(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "" || err == nil && ip.Unmap().IsUnspecified()
-}
-
-// spare is the number of connections that a Listener accepts beyond its limit, so that a
-// protocol can answer them with a refusal.
-const spare = 32
-
-// Listener accepts a bounded number of connections and closes the rest at once.
-type Listener struct {
-	net.Listener
-	tls   *tls.Config
-	limit int64
-	open  atomic.Int64
-}
-
-// Limit bounds the connections of l. If config is not nil, they use TLS, whose handshake
-// is part of the first read and so falls under the caller's deadline.
-func Limit(l net.Listener, connections int, config *tls.Config) *Listener {
-	return &Listener{Listener: l, tls: config, limit: int64(connections)}
-}
-
-// Accept implements net.Listener. It returns the next connection. It still returns a few (the
-// constant spare) beyond the connection limit, so that the caller can send them a refusal, and closes
-// any further ones at once.
-func (l *Listener) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		counted := &conn{Conn: c, release: sync.OnceFunc(func() { l.open.Add(-1) })}
-		switch {
-		case l.open.Add(1) > l.limit+spare:
-			counted.Close()
-		case l.tls != nil:
-			return tls.Server(counted, l.tls), nil
-		default:
-			return counted, nil
-		}
-	}
-}
-
-// Full reports whether more connections are open than the limit allows. The caller of
-// Accept should then refuse the new connection in its protocol's way.
-func (l *Listener) Full() bool { return l.open.Load() > l.limit }
-
-type conn struct {
-	net.Conn
-	release func()
-}
-
-func (c *conn) Close() error {
-	c.release()
-	return c.Conn.Close()
-}
-
-// CloseWrite closes the sending half of the TCP connection. net/http calls it so that a client that
-// is still sending its request receives the error response instead of a connection reset.
-func (c *conn) CloseWrite() error {
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		return tcp.CloseWrite()
-	}
-	return nil
 }

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"crypto/tls"
 	"io"
-	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -28,42 +26,6 @@ func TestCheck(t *testing.T) {
 	for _, addr := range []string{"", "127.0.0.1", "127.0.0.1:", "127.0.0.1:http", "127.0.0.1:65536", "127.0.0.1:-1", "::1:1", "http://a:1", "a b:1", "u@a:1"} {
 		require.ErrorContains(t, Security{Insecure: true}.Check(addr), "is not host:port", addr)
 	}
-}
-
-func TestListenerClosesExcessConnections(t *testing.T) {
-	inner, err := Security{}.Bind("localhost:0")
-	require.NoError(t, err)
-	l := Limit(inner, 2, nil)
-	defer l.Close()
-	dial := func() net.Conn {
-		c, err := net.Dial("tcp", l.Addr().String())
-		require.NoError(t, err)
-		t.Cleanup(func() { c.Close() })
-		return c
-	}
-	var last net.Conn
-	for i := range 2 + spare {
-		dial()
-		last, err = l.Accept()
-		require.NoError(t, err)
-		defer last.Close()
-		require.Equal(t, i >= 2, l.Full())
-	}
-	accepted := make(chan net.Conn)
-	go func() {
-		c, _ := l.Accept()
-		accepted <- c
-	}()
-	excess := dial()
-	require.NoError(t, excess.SetReadDeadline(time.Now().Add(time.Minute)))
-	_, err = excess.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF)
-
-	last.Close()
-	last.Close() // frees one place, not two
-	dial()
-	defer (<-accepted).Close()
-	require.EqualValues(t, 2+spare, l.open.Load())
 }
 
 func TestLeaseGrowsWithTheBytesReceived(t *testing.T) {
