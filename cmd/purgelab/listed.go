@@ -75,6 +75,10 @@ func printAllowed(b *bytes.Buffer, s *run.Summary) {
 		fmt.Fprintf(b, "%s with an expected violation of AckedRemovalStays, first seed %d: removed messages returned in a new incarnation, as the contract allows (see %s)\n",
 			plural(t.Runs, "run"), t.Seed, guarantee.Document)
 	}
+	if t := s.Forced; t.Runs > 0 {
+		fmt.Fprintf(b, "%s needed a forced incarnation, first seed %d: a replica had given up data on a full disk, and too few other logs counted\n",
+			plural(t.Runs, "run"), t.Seed)
+	}
 	for _, cause := range slices.Sorted(maps.Keys(s.Expected)) {
 		t := s.Expected[cause]
 		fmt.Fprintf(b, "%s with expected violations, first seed %d: %s (see %s)\n", plural(t.Runs, "run"), t.Seed, invariant.Explain(cause), guarantee.Document)

@@ -437,8 +437,9 @@ func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map
 		Expected   map[string]run.Tally `json:"expected,omitempty"` // by cause
 		Unanswered run.Tally            `json:"unanswered,omitzero"`
 		Waived     run.Tally            `json:"waived,omitzero"`
+		Forced     run.Tally            `json:"forced,omitzero"`
 	}{
 		s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served,
-		s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage, s.Passed(), s.Expected, s.Unanswered, s.Waived,
+		s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage, s.Passed(), s.Expected, s.Unanswered, s.Waived, s.Forced,
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/host"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs/crashfs"
 )
 
@@ -15,8 +17,8 @@ import (
 //	lost     A fault has removed files of the member that wrote the log.
 //	misled   The replica has acted on something wrong, and has not run as a voter since: it has booted beside a scar,
 //	         has gone on after a wrong read, or was told of damage for which the disk has no flag.
-//	discard  The replica has discarded messages on a full disk, and its journal may lack their removal. Or it has
-//	         skipped ops there, and no snapshot has replaced them.
+//	discard  The replica has discarded messages on a full disk, while the journal on that disk lacked their removal. Or
+//	         that journal has a gap, which no snapshot has filled.
 //
 // A wrong read on which a voter stops is therefore no reason, because the flag makes the replica verify its data again.
 
@@ -86,8 +88,21 @@ func (e *evidence) isFlagged(disk *crashfs.Disk) bool {
 }
 
 // mayDiscount reports whether there is a reason why the replica's log does not count.
-func (e *evidence) mayDiscount(disk *crashfs.Disk, scars []uint64) bool {
-	return e.lost || e.misled || e.lacksRemoval || e.hasScar(disk, scars)
+func (e *evidence) mayDiscount(id int, disk *crashfs.Disk, scars []uint64) bool {
+	return e.lost || e.misled || e.hasScar(disk, scars) || e.gaveUp(id, disk)
+}
+
+// anyJournal reports whether machine id's disk has an intact journal of a shard that passes a test. It reads a copy of the disk.
+func anyJournal(id int, at shard, disk *crashfs.Disk, test func(*journal.Journal) bool) bool {
+	fs := disk.Clone().FS()
+	return slices.ContainsFunc(journalsUnder(disk, at.dir()), func(dir string) bool {
+		jr, _, err := journal.Open(journal.Options{FS: fs, Dir: dir, Identity: host.Identity(id, at.partition, at.incarnation)})
+		if err != nil {
+			return false
+		}
+		defer jr.Close()
+		return test(jr)
+	})
 }
 
 // journalsUnder returns the journal of each data directory in a replica's directory.

@@ -52,6 +52,8 @@ type Effects struct {
 	Retired         int `json:"retired"`        // replicas of deleted partitions that stopped
 	Recreated       int `json:"recreated"`      // partitions created again
 	Stale           int `json:"stale"`          // requests refused because their partition was gone
+	// Stalled counts the commands that forced an incarnation because too few logs counted.
+	Stalled int `json:"stalled,omitzero"`
 	// Moves counts snapshot transfers.
 	Moves Moves `json:"moves,omitzero"`
 }
@@ -158,5 +160,6 @@ func (e *Effects) Add(o Effects) {
 	e.Retired += o.Retired
 	e.Recreated += o.Recreated
 	e.Stale += o.Stale
+	e.Stalled += o.Stalled
 	e.Moves.add(&o.Moves)
 }

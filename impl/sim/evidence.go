@@ -33,6 +33,17 @@ type commits struct {
 	last        op.Number
 	term        uint64      // of op last
 	persisted   []op.Number // the ops that require an fsync, ascending
+	termStarts  []entryID   // the first op of each term, ascending
+}
+
+// termOf returns the term of op n of an incarnation, or 0 if no replica has been seen to commit that op there.
+func (c *commits) termOf(i op.Incarnation, n op.Number) uint64 {
+	for _, start := range slices.Backward(c.termStarts) {
+		if start.incarnation == i && start.op <= n && n <= c.last {
+			return start.term
+		}
+	}
+	return 0
 }
 
 // ledger is the simulator's own record of one machine's log in one incarnation.
@@ -55,7 +66,7 @@ type evidence struct {
 	// These are reasons why the log may not count; see damage.go. lostMember is the member whose files were lost.
 	lost, misled, discarded bool
 	lostMember              uint64
-	// While discarded is set, removal is the op of the last discard, and lacksRemoval says whether the journal may lack one.
+	// While discarded is set, removal is the op of the last discard, and lacksRemoval says whether the journal lacked one at its discard.
 	removal      op.Number
 	lacksRemoval bool
 
@@ -124,6 +135,9 @@ func (k *inspector) followCommit(l *ledger, e *observe.Event) {
 	}
 	if l.incarnation < log.incarnation || e.Op <= max(log.last, l.base) || l.base == 0 {
 		return
+	}
+	if e.Term != log.term {
+		log.termStarts = append(log.termStarts, entryID{l.incarnation, e.Op, e.Term})
 	}
 	log.last, log.term = e.Op, e.Term
 	if k.o.requiresSync(e.Asks) {
@@ -205,7 +219,7 @@ func (k *inspector) checkSeal(m *machine, h int) {
 // check returns the check that applies to the report of machine id, and an error if it fails. isTrial is set if the report
 // comes from correct reads of the disk as it is now.
 func (e *evidence) check(id int, report replica.Standing, disk *crashfs.Disk, scars []uint64, isTrial bool) (check, error) {
-	damaged := e.mayDiscount(disk, scars)
+	damaged := e.mayDiscount(id, disk, scars)
 	switch {
 	case report.Evidence.Intact && (isTrial || !damaged) && !e.isOnDisk(id, report, disk):
 		return logNotOnDisk, fmt.Errorf("it reports a log that ends at index %d of term %d, but its disk has none", report.Evidence.Last, report.Evidence.Term)
@@ -220,13 +234,7 @@ func (e *evidence) check(id int, report replica.Standing, disk *crashfs.Disk, sc
 // isOnDisk reports whether machine id has a journal that ends where its report says.
 func (e *evidence) isOnDisk(id int, report replica.Standing, disk *crashfs.Disk) bool {
 	at := shard{e.current().partition, cmp.Or(report.Of, e.current().incarnation)}
-	fs := disk.Clone().FS()
-	return slices.ContainsFunc(journalsUnder(disk, at.dir()), func(dir string) bool {
-		jr, _, err := journal.Open(journal.Options{FS: fs, Dir: dir, Identity: host.Identity(id, at.partition, at.incarnation)})
-		if err != nil {
-			return false
-		}
-		defer jr.Close()
+	return anyJournal(id, at, disk, func(jr *journal.Journal) bool {
 		term, err := jr.Term(jr.Last())
 		return err == nil && term == report.Evidence.Term && jr.Last() == report.Evidence.Last
 	})

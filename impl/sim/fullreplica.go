@@ -9,7 +9,9 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
@@ -59,15 +61,32 @@ func (k *inspector) checkFloor(m *machine, h int, announcement *raftpb.Message) 
 
 // followDiscard takes the event of a discard. Only one whose removal is not in the journal excuses the log.
 func (k *inspector) followDiscard(e *observe.Event) {
-	s := &k.machines[e.Replica].members[e.Partition]
-	r, ok := s.Replica.(interface{ Standing() replica.Standing })
+	m, log := &k.machines[e.Replica], &k.shards.lines[e.Partition].commits
+	s := &m.members[e.Partition]
 	x := &s.evidence
-	x.discarded, x.removal, x.lacksRemoval = true, e.Op, x.lacksRemoval || !ok || !r.Standing().Evidence.Intact
+	x.discarded, x.removal = true, e.Op
+	x.lacksRemoval = x.lacksRemoval || !x.holdsCommitted(m.ID, m.Disk, e.Op-s.Shift, log.termOf(x.current().incarnation, e.Op))
 	s.probeNext = true
-	if committed := max(s.Replica.View().Committed, k.shards.lines[e.Partition].commits.last); e.Op > committed {
+	if committed := max(s.Replica.View().Committed, log.last); e.Op > committed {
 		err := fmt.Errorf("it discards the messages that op %d removes, but only op %d is committed", e.Op, committed)
 		k.report(Refusal{Replica: e.Replica, Partition: e.Partition, Err: err, check: discardBeforeCommit, action: e.Action})
 	}
+}
+
+// holdsCommitted reports whether machine id's disk has the committed entry with a Raft index, or has compacted it.
+// A term of 0 stands for any term.
+func (e *evidence) holdsCommitted(id int, disk *crashfs.Disk, index op.Number, term uint64) bool {
+	return anyJournal(id, e.current().shard, disk, func(jr *journal.Journal) bool {
+		stored, err := jr.Term(index)
+		return index < jr.First() || err == nil && (term == 0 || stored == term)
+	})
+}
+
+// gaveUp reports whether machine id has given up ops or messages on a full disk, so that no new incarnation can start from its log.
+// Its journal then lacked the removal of what it discarded, or has a gap.
+func (e *evidence) gaveUp(id int, disk *crashfs.Disk) bool {
+	hasGap := func(jr *journal.Journal) bool { return jr.Gap() != "" }
+	return e.lacksRemoval || e.discarded && anyJournal(id, e.current().shard, disk, hasGap)
 }
 
 // checkRemovalReported returns an error if the report after the checkpoint of a discard counts a log without the removal.

@@ -106,8 +106,9 @@ func (o *operator) resolveStalls() {
 	o.After(stallPause, func() {
 		for _, h := range o.Live() {
 			p := o.shards.planned(o.Plane(), o.shards.list[h].partition)
-			gaveUp := func(m machine) bool { return m.members[h].evidence.lacksRemoval }
+			gaveUp := func(m machine) bool { return m.members[h].evidence.gaveUp(m.ID, m.Disk) }
 			if p.Sealed && len(p.Standings) == o.o.Replicas && slices.ContainsFunc(o.machines[1:], gaveUp) {
+				o.Effects.Stalled++
 				o.shards.notifyForced(h, p.Incarnation)
 				o.admin.sendInNewSession(&meta.Request{Kind: meta.ForceIncarnation, Partition: o.shards.planeID(h), Incarnation: p.Incarnation})
 			}

@@ -45,7 +45,7 @@ func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Mess
 		}
 	}
 	if in != nil && (in.Raft.GetType() == raftpb.MsgSnap || in.Transfer != nil) && s.Replica.View().Skips {
-		s.evidence.discarded, s.evidence.lacksRemoval = true, true
+		s.evidence.discarded = true
 	}
 	for _, m := range out {
 		if k.now >= f.until[follower{m.Incarnation, m.Raft.GetTo(), m.Raft.GetTerm()}] {

@@ -21,10 +21,11 @@ import (
 	"purgelab/model/op"
 )
 
-// An excuse is a reason for which a sweep tolerates harm. These two are not among invariant.Causes.
+// An excuse is a reason for which a sweep tolerates harm. These three are not among invariant.Causes.
 const (
 	lostOperations = "lost-operations"
 	withoutReply   = "Unanswered" // the field of Summary
+	forcedByRight  = "Forced"     // likewise
 )
 
 // opener opens a replica that may have a planted bug.
@@ -42,6 +43,31 @@ type excuseCase struct {
 	wrongly      Settings
 	forgery      func() opener
 	forgeryFails string
+
+	// aim, if not nil, returns the faults of a seed, given its run without them.
+	aim func(*Result) *faults.Plan
+}
+
+// aimed returns the settings with the faults of one seed.
+func (c excuseCase) aimed(t *testing.T, s Settings, seed uint64) Settings {
+	if c.aim != nil {
+		r, _ := sweepSeed(t, s, seed, nil)
+		s.Plan = c.aim(r)
+	}
+	return s
+}
+
+// endIncarnationAfterDiscard leaves a partition two logs, one of which has just discarded messages.
+func endIncarnationAfterDiscard(r *Result) *faults.Plan {
+	i := slices.IndexFunc(r.Trace, func(e observe.Event) bool { return e.Action == observe.Discard })
+	if i < 0 {
+		return plan()
+	}
+	at, other := r.Trace[i].Time+3, r.Trace[i].Replica%3+1
+	return plan(
+		faults.Fault{At: at, For: 20, Kind: faults.ReplaceDisk, Replicas: []int{other}},
+		faults.Fault{At: at, For: 50, Kind: faults.PowerLoss, Replicas: []int{1, 2, 3}},
+	)
 }
 
 func plan(list ...faults.Fault) *faults.Plan { return &faults.Plan{Faults: list} }
@@ -66,8 +92,17 @@ func excuseCases() map[string]excuseCase {
 	keptFloor.Defect = "floor-kept-across-sequences"
 	unusedLie := faults.Fault{At: 0, For: 2000, Kind: faults.Lie, Replicas: []int{1}, Rule: "drop-write label=no.such.call"}
 	earlyCrash := faults.Fault{At: 1, For: 10, Kind: faults.ProcessCrash, Replicas: []int{1}}
+	rushes := Settings{
+		Design: "advance", Replicas: 3, Messages: p, Bookmarks: r, CompactOps: 6, Plan: plan(),
+		Tune: "disk-kib=256,stores=0,election-ticks=10,checkpoint-ops=1000,rushes=3,repairs=0",
+	}
 
 	return map[string]excuseCase{
+		forcedByRight: {
+			rightly: rushes, harm: inventPayloads,
+			wrongly: rushes, forgery: discountDiscards, forgeryFails: "intact-log-discounted",
+			aim: endIncarnationAfterDiscard,
+		},
 		"floors-differ": {
 			rightly: apart, harm: inventPayloads,
 			wrongly: agreed, forgery: postponePurges, forgeryFails: "reset-postponed",
@@ -137,7 +172,7 @@ func TestExcusesAreCheckedAndNarrow(t *testing.T) {
 				if c.forgery != nil {
 					open = c.forgery()
 				}
-				r, failed := sweepSeed(t, c.wrongly, seed, open)
+				r, failed := sweepSeed(t, c.aimed(t, c.wrongly, seed), seed, open)
 				if i := slices.IndexFunc(r.Violations, func(v invariant.Violation) bool { return v.Check == c.forgeryFails }); i >= 0 {
 					require.True(t, failed, r.Settings.Replay())
 					require.Empty(t, r.Violations[i].Cause)
@@ -148,14 +183,15 @@ func TestExcusesAreCheckedAndNarrow(t *testing.T) {
 		})
 		t.Run(name+"/unrelated harm", func(t *testing.T) {
 			for seed := uint64(1); seed <= seeds; seed++ {
-				r, failed := sweepSeed(t, c.rightly, seed, nil)
+				rightly := c.aimed(t, c.rightly, seed)
+				r, failed := sweepSeed(t, rightly, seed, nil)
 				require.False(t, failed, r.Settings.Replay())
 				since, ok := firstExcused(r, name)
 				if !ok {
 					continue
 				}
 				done := false
-				if r, failed = sweepSeed(t, c.rightly, seed, c.harm(since, &done)); done {
+				if r, failed = sweepSeed(t, rightly, seed, c.harm(since, &done)); done {
 					require.True(t, failed, r.Settings.Replay())
 					return
 				}
@@ -173,6 +209,7 @@ func sweepSeed(t *testing.T, s Settings, seed uint64, open opener) (r *Result, f
 	w := Sweep{Settings: s, From: seed, To: seed, Out: t.TempDir(), Observe: func(x *Result) { r = x }, open: open}
 	sum, err := w.Run(t.Context())
 	require.NoError(t, err)
+	require.Equal(t, min(r.Effects.Stalled, 1), sum.Forced.Runs)
 	return r, len(sum.Reds) > 0
 }
 
@@ -196,9 +233,9 @@ func firstExcused(r *Result, excuse string) (since invariant.Violation, ok bool)
 			return since, false
 		}
 		return r.Waived[0], true
-	case lostOperations:
+	case lostOperations, forcedByRight:
 		i := slices.IndexFunc(r.Trace, func(e observe.Event) bool { return e.Action == observe.NewIncarnation })
-		if r.Effects.LostAcked == 0 {
+		if excuse == lostOperations && r.Effects.LostAcked == 0 || excuse == forcedByRight && r.Effects.Stalled == 0 {
 			return since, false
 		}
 		return invariant.Violation{At: r.Trace[i].Time, Generation: r.Trace[i].Generation}, true

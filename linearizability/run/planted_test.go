@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/impl/evidence"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
@@ -180,5 +181,33 @@ func claimCorruption() opener {
 		}
 		booted = true
 		return openReplica(c)
+	}
+}
+
+// discountsDiscards is a replica that says that its log does not count once it has discarded messages.
+type discountsDiscards struct {
+	*replica.Replica
+	discarded map[int]bool // by machine, across restarts
+	id        int
+}
+
+func (m *discountsDiscards) Standing() replica.Standing {
+	s := m.Replica.Standing()
+	m.discarded[m.id] = m.discarded[m.id] || m.View().Discarded
+	if m.discarded[m.id] {
+		s.Evidence = evidence.Evidence{}
+	}
+	return s
+}
+
+// discountDiscards plants that bug, both in a running replica and in a sealed one.
+func discountDiscards() opener {
+	discarded := map[int]bool{}
+	return func(c replica.Config) (sim.Member, error) {
+		m, err := replica.Open(c)
+		if err != nil {
+			return nil, err
+		}
+		return &discountsDiscards{m, discarded, c.ID}, nil
 	}
 }

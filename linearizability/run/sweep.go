@@ -116,6 +116,8 @@ type Summary struct {
 	Unanswered Tally `json:"unanswered,omitzero"`
 	// Waived counts the runs with a violation that the contract allows, whatever their verdict.
 	Waived Tally `json:"waived,omitzero"`
+	// Forced counts the runs in which a partition waited for an operator to force a new incarnation, whatever their verdict.
+	Forced Tally `json:"forced,omitzero"`
 	// Checkers counts the histories by the checkers that decided them.
 	Checkers map[string]int `json:"checkers,omitempty"`
 }
@@ -251,6 +253,9 @@ func (w *Sweep) add(sum *Summary, o *Outcome) error {
 	}
 	if o.Waived {
 		sum.Waived = sum.Waived.with(o.Seed)
+	}
+	if o.Effects.Stalled > 0 {
+		sum.Forced = sum.Forced.with(o.Seed)
 	}
 	if x := o.Expected; x != nil {
 		if sum.Expected == nil {
