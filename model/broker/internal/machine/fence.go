@@ -16,13 +16,17 @@ type fencedState struct {
 	search.State
 	// passed is 1 plus the instant of the latest fence that has taken effect, or 0.
 	passed int64
+	// untimed says that the clock has no TimeClock; see History.OrdersIntents.
+	untimed bool
 }
 
 func (s *fencedState) Hash(key search.Key) uint64 { return Mix(s.State.Hash(key), s.passed) }
 
 func (s *fencedState) Clock() search.Clock {
 	c := s.State.Clock()
-	c[TimeClock] = max(c[TimeClock], s.passed)
+	if !s.untimed {
+		c[TimeClock] = max(c[TimeClock], s.passed)
+	}
 	return c
 }
 
@@ -58,7 +62,7 @@ func (p *History) addFences() {
 func (p *History) applyFenced(s *fencedState, step int32, out []search.State) []search.State {
 	switch x := &p.Steps[step]; {
 	case p.Parts[step].Phase == Fence:
-		return append(out, &fencedState{s.State, max(s.passed, x.Return+1)})
+		return append(out, &fencedState{s.State, max(s.passed, x.Return+1), s.untimed})
 	case x.Is(search.Optional) && x.Return < s.passed:
 		return out
 	}
@@ -68,7 +72,7 @@ func (p *History) applyFenced(s *fencedState, step int32, out []search.State) []
 		if out[n] == s.State {
 			out[n] = s
 		} else {
-			out[n] = &fencedState{out[n], s.passed}
+			out[n] = &fencedState{out[n], s.passed, s.untimed}
 		}
 	}
 	return out

@@ -149,7 +149,7 @@ func (p *History) Initial() []search.State {
 	}
 	var out []search.State
 	for _, s := range p.Machine.Initial() {
-		out = append(out, &fencedState{State: s})
+		out = append(out, &fencedState{State: s, untimed: p.OrdersIntents})
 	}
 	return out
 }
