@@ -20,7 +20,7 @@ func (p *Partition) retained() []*machine.Message {
 	if p.retainedMessages != nil {
 		return p.retainedMessages
 	}
-	removals := p.EffectiveByCall(func(o *operation.Op) bool { return o.Removes() && !request.Refused(o) })
+	removals := p.indexRemovals()
 	p.retainedMessages = []*machine.Message{}
 	delivered := map[*machine.Message]bool{} // a client acks or naks only what it has got, even if the history lacks that reply
 	for _, i := range p.EffectiveByCall(func(o *operation.Op) bool { return o.F == operation.Settle || o.F == operation.Return }) {
@@ -32,11 +32,8 @@ func (p *Partition) retained() []*machine.Message {
 		if m.AppendedBy == machine.NoOp || !request.Granted(&p.Ops[m.AppendedBy]) || m.Shared || m.Recurs || p.RollsBack || m.Stored < p.RemovedBefore || delivered[m] {
 			continue
 		}
-		removed := m.MayBeAborted() || (p.Kind == broker.Log || p.LateLimits && p.Compacts()) && p.mayBeCompacted(m)
-		for n := len(removals) - 1; n >= 0 && !removed; n-- {
-			removed = removals[n] != m.AppendedBy && p.mayRemove(&p.Ops[removals[n]], m)
-		}
-		if !removed {
+		compacted := (p.Kind == broker.Log || p.Compacts()) && p.mayBeCompacted(m)
+		if !m.MayBeAborted() && !compacted && !removals.maySelect(m) {
 			p.retainedMessages = append(p.retainedMessages, m)
 		}
 	}
@@ -97,22 +94,6 @@ func (p *Partition) heldUpBookmark() *operation.Op {
 		}
 	}
 	return nil
-}
-
-// mayRemove reports whether a removal can have selected m. A late purge could explain the loss of any message
-// that was sent after its acknowledgement, so it does not count for those.
-func (p *Partition) mayRemove(removal *operation.Op, m *machine.Message) bool {
-	over := min(removal.Return, removal.Under().Fence)
-	switch at := offsets.Of(removal.Ask.At); {
-	case over < p.Ops[m.AppendedBy].Call, removal.F == operation.Purge && !broker.Matches(removal.Ask.Subject, m.Subject):
-		return false
-	case request.DeletesAll(removal) || m.At == offsets.Unknown || at == 0 && p.Kind == broker.Stream:
-		return true
-	case removal.DeletesMessage():
-		return m.At == at
-	default:
-		return m.At < at
-	}
 }
 
 // asksFor reports whether a poll that was sent after the acknowledgement of m may have selected it.

@@ -46,7 +46,7 @@ func (x *logStep) absence(entries []machine.Entry, i int) absence {
 
 func (x *logStep) isSuperseded(entries []machine.Entry, i int) bool {
 	e, needed := entries[i], x.model.Limits.PerSubject
-	placed, incomplete := x.model.Successors(e.Subject, e.Offset)
+	placed, incomplete := x.model.Successors(e.Message, e.Offset)
 	for n := 0; n < len(placed) && placed[n].At < x.end && needed > 0; n++ {
 		if placed[n].MayBeCommitted(x.Return) {
 			needed--

@@ -17,52 +17,6 @@ import (
 // value in the same reply, or the tombstone is missing before its retention has passed since the value was read. That
 // rule compares two replies, and so needs no search. Package log has the rules for a single reply.
 
-// subjectIndex holds the messages of one subject.
-type subjectIndex struct {
-	placed   []*Message // by position
-	unplaced []*Message
-}
-
-// indexSubjects prepares the rules on compaction. They use positions, and so need a log whose offsets never fall.
-func (p *History) indexSubjects() {
-	if !p.Compacts() || p.ReusesOffsets() {
-		return
-	}
-	p.subjects = map[string]subjectIndex{}
-	for _, m := range p.ByPosition {
-		s := p.subjects[m.Subject]
-		p.subjects[m.Subject] = subjectIndex{append(s.placed, m), nil}
-		if m.AppendedBy != NoOp {
-			m.sentFrom = p.Ops[m.AppendedBy].Call
-		}
-		for n := len(s.placed) - 1; n >= 0 && s.placed[n].sentFrom > m.sentFrom; n-- {
-			s.placed[n].sentFrom = m.sentFrom
-		}
-	}
-	for _, m := range p.Messages {
-		if s := p.subjects[m.Subject]; m.At == offsets.Unknown && m.AppendedBy != NoOp {
-			p.subjects[m.Subject] = subjectIndex{s.placed, append(s.unplaced, m)}
-		}
-	}
-}
-
-// Successors returns the messages of a subject above an offset, and whether others may lie there too.
-func (p *History) Successors(subject string, offset int64) (placed []*Message, incomplete bool) {
-	s := p.subjects[subject]
-	return s.placed[sort.Search(len(s.placed), func(n int) bool { return s.placed[n].At > offset }):], p.subjects == nil || s.unplaced != nil
-}
-
-// OfSubject returns the messages of a subject by position, and whether it has no others.
-func (p *History) OfSubject(subject string) (placed []*Message, all bool) {
-	return p.subjects[subject].placed, p.subjects[subject].unplaced == nil
-}
-
-// Predecessors returns the messages of the subject of m that have a lower position.
-func (p *History) Predecessors(m *Message) []*Message {
-	placed := p.subjects[m.Subject].placed
-	return placed[:sort.Search(len(placed), func(n int) bool { return placed[n].At >= m.At })]
-}
-
 // MayBeCleaned reports whether the topic's cleaner may have reached m by the given time.
 func (p *History) MayBeCleaned(m *Message, time int64) bool {
 	if !p.Limits.StatedCompaction || m.AppendedBy == NoOp {
@@ -91,10 +45,10 @@ func (p *History) MayBeSuperseded(m *Message, time int64) bool {
 	if m.Subject == "" || !p.MayBeCleaned(m, time) {
 		return false
 	}
-	placed, _ := p.Successors(m.Subject, m.At)
+	placed, _ := p.Successors(m, m.At)
 	placed = placed[:sort.Search(len(placed), func(n int) bool { return placed[n].sentFrom > time })]
 	newer := 0
-	for _, others := range [][]*Message{placed, p.subjects[m.Subject].unplaced} {
+	for _, others := range [][]*Message{placed, m.Peers().Unplaced} {
 		for _, other := range others {
 			if other != m && p.Ops[other.AppendedBy].Call <= time && p.Latest(other.AppendedBy) >= p.Ops[m.AppendedBy].Call && other.MayBeCommitted(time) {
 				newer++
@@ -219,7 +173,7 @@ func (p *History) checkDeleted(tombstone *Message, lacking int32, readers func(*
 	o := &p.Ops[lacking]
 	// A replica that has lost its log may copy both messages from one that has not compacted them.
 	restored := slices.ContainsFunc(readers(tombstone), func(i int32) bool { return p.Ops[i].Call > o.Return && p.sameReplica(o, &p.Ops[i]) })
-	for _, value := range p.subjects[tombstone.Subject].placed {
+	for _, value := range tombstone.Peers().Placed {
 		if value.At >= tombstone.At {
 			return
 		}

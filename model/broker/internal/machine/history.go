@@ -41,7 +41,7 @@ type History struct {
 	Expiry offsets.HighWater // see expiries
 	// Transactions are sorted by their first offset if the history has a read_committed read.
 	Transactions []*Transaction
-	subjects     map[string]subjectIndex // nil unless the topic is compacted, and its offsets never fall
+	subjects     map[string]*Subject // nil unless the topic is compacted, and its offsets never fall
 	// Cleanings counts the polls of such a log that are the first to lack some message.
 	Cleanings int
 	// Unenforced counts the replies that show a message beyond the limits, and that may be right because removal is late.

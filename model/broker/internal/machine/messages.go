@@ -40,8 +40,9 @@ type Message struct {
 	Stored, Needed int64
 	// Previous and next are its neighbours in the reply to a poll of a log.
 	Previous, Next *Message
-	// sentFrom is the first call of its append, and of those of its subject at higher positions. Only indexSubjects sets it.
+	// sentFrom is the first call of its append, and of those of its subject at higher positions. Only indexSubjects sets it and peers.
 	sentFrom int64
+	peers    *Subject
 }
 
 func (m *Message) String() string { return operation.Printable(m.Payload) }

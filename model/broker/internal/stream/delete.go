@@ -31,6 +31,7 @@ func (x *streamStep) deleteMessage() bool {
 		return x.noneIn(at, at+1, "")
 	case len(stored) > 0:
 		x.forget(stored[0])
+		x.noteDeleted(stored[0].Message)
 		x.live = x.live.without(stored[0])
 		x.purges = &removal{op: x.Index, from: at, below: at + 1, end: x.end, earlier: x.purges}
 	case !request.Answered(x.Op) || x.oldStart <= at && at < x.oldEnd:

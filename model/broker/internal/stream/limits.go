@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"sort"
 
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
@@ -79,8 +78,8 @@ func (x *streamStep) enforceLimits() {
 	}
 }
 
-// tracksSubjects reports whether each append enforces a limit per subject, and each subject loses its oldest messages first.
-func (m *Model) tracksSubjects() bool { return m.Compacts() && m.oldestFirst && !m.LateLimits }
+// tracksSubjects reports whether each append enforces a limit per subject.
+func (m *Model) tracksSubjects() bool { return m.Compacts() && !m.LateLimits }
 
 // superseded lists, newest first, the entries that exceed the limit on messages per subject. With tracksSubjects, it
 // visits only the stored messages of the subjects with a new one.
@@ -94,17 +93,10 @@ func (x *streamStep) superseded() (out []machine.Entry) {
 			continue
 		}
 		visited[fresh.Subject] = true
-		placed, all := x.model.OfSubject(fresh.Subject)
-		if !all {
+		if fresh.Peers().Unplaced != nil {
 			return x.model.Superseded(x.live.all())
 		}
-		appended := sort.Search(len(placed), func(n int) bool { return placed[n].At >= x.end })
-		for n := appended - x.model.Limits.PerSubject - 1; n >= 0; n-- {
-			if _, live := x.find(placed[n]); !live {
-				break
-			}
-			out = append(out, machine.Entry{Offset: placed[n].At, Message: placed[n]})
-		}
+		out = slices.AppendSeq(out, x.storedOf(fresh.Peers(), x.end, x.model.Limits.PerSubject))
 	}
 	slices.SortFunc(out, func(a, b machine.Entry) int { return cmp.Compare(b.Offset, a.Offset) })
 	return out
@@ -113,18 +105,11 @@ func (x *streamStep) superseded() (out []machine.Entry) {
 // selectBelow lists the stored messages below a position whose subjects match filter. In a compacted stream, it visits
 // only those of a filter's single subject.
 func (x *streamStep) selectBelow(below int64, filter string) (out []machine.Entry) {
-	placed, all := x.model.OfSubject(filter)
-	if len(placed) == 0 || !all || !x.model.oldestFirst || !broker.IsLiteral(filter) {
+	subject := x.model.OfSubject(filter)
+	if subject.Placed == nil || subject.Unplaced != nil || !broker.IsLiteral(filter) {
 		return x.selectLive(0, below, filter, math.MaxInt)
 	}
-	older := sort.Search(len(placed), func(n int) bool { return placed[n].At >= min(below, x.end) })
-	for _, m := range slices.Backward(placed[:older]) {
-		if _, live := x.live.find(m); live {
-			out = append(out, machine.Entry{Offset: m.At, Message: m})
-		} else if m.AppendedBy != machine.NoOp {
-			break
-		}
-	}
+	out = slices.Collect(x.storedOf(subject, below, 0))
 	slices.Reverse(out)
 	return out
 }
@@ -135,7 +120,7 @@ func (x *streamStep) isSuperseded(e machine.Entry) bool {
 	if needed == 0 || e.Subject == "" {
 		return false
 	}
-	placed, incomplete := x.model.Successors(e.Subject, e.Offset)
+	placed, incomplete := x.model.Successors(e.Message, e.Offset)
 	if incomplete {
 		return slices.Contains(x.model.Superseded(x.live.all()), e)
 	}
@@ -150,7 +135,7 @@ func (x *streamStep) isSuperseded(e machine.Entry) bool {
 // mayLackTombstone checks a read that lacks a tombstone. Compaction drops one together with the values of its key, which
 // is right unless the reader has got such a value, and so keeps it.
 func (x *streamStep) mayLackTombstone(tombstone *machine.Message) bool {
-	for _, older := range slices.Backward(x.model.Predecessors(tombstone)) {
+	for _, older := range slices.Backward(tombstone.Predecessors()) {
 		n := slices.IndexFunc(older.Readers, func(i int32) bool {
 			poll := &x.model.Ops[i]
 			return i == x.Index || request.Consumes(x.Op) && poll.Ask.Key == x.Ask.Key && poll.Return < x.Call

@@ -37,10 +37,8 @@ type Model struct {
 	repositions map[string]machine.Activity
 	// onlyPurges is set if no other request removes messages.
 	onlyPurges bool
-	// oldestFirst is set if each subject loses its oldest messages first.
-	oldestFirst bool
-	gradual     bool // some purge is gradual
-	ordered     bool // see timesRise
+	gradual    bool // some purge is gradual
+	ordered    bool // see timesRise
 }
 
 type delivery struct {
@@ -56,9 +54,10 @@ type streamState struct {
 	endBy   int32
 	purges  *removal
 	// volume measures the stored messages from the position measured on. No subject exceeds its limit, except through a
-	// message from the position compacted on. Both only save work, and so are not hashed.
+	// message from the position compacted on. subjects.go explains deleted. They only save work, and so are not hashed.
 	volume              machine.Volume
 	measured, compacted int64
+	deleted             *offsets.Set
 }
 
 // bounds holds the scalar part of the stream model's state: the end position, the retention
@@ -149,7 +148,6 @@ func New(p *machine.History) *Model {
 		}
 	}
 	m.onlyPurges, m.gradual = !p.Any(removesOutOfOrder), p.Any(isGradual)
-	m.oldestFirst = !p.Any((*operation.Op).DeletesMessage)
 	if m.tracksAcks() {
 		m.indexAcks()
 	}
