@@ -8,14 +8,12 @@ import (
 	"purgelab/linearizability/check"
 )
 
-// Garbage collector settings for "purgelab check". With more than longHistory operations the collector
-// runs more often, and with more than hugeHistory so often that a million operations fit in 1 GiB.
+// Garbage collector settings for "purgelab check".
 const (
 	postponedGCPercent = 6400 // the first collection begins at 256 MiB
 	shortGCPercent     = 150
-	hugeGCPercent      = 16
-	longHistory        = 200_000
-	hugeHistory        = 800_000
+	// spareOperations is the garbage that any check may add to check.GCPercent, measured in operations of about 1 KB.
+	spareOperations = 10_000
 )
 
 // postponeCollection delays the next garbage collection while a history is read. It would free little, and would read the
@@ -28,12 +26,8 @@ func postponeCollection() (resume func()) {
 	return resume
 }
 
-// paceCollection sets the garbage collector's target for the check of a history with so many operations.
+// paceCollection sets the garbage collector's target for the check of a history with so many operations. The target is
+// almost the same for all long histories, so that collection takes a constant share of their time.
 func paceCollection(operations int) {
-	switch {
-	case operations > hugeHistory:
-		debug.SetGCPercent(hugeGCPercent)
-	case operations > longHistory:
-		debug.SetGCPercent(check.GCPercent)
-	}
+	debug.SetGCPercent(min(check.GCPercent+100*spareOperations/max(operations, 1), shortGCPercent))
 }

@@ -24,22 +24,23 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-var figuresFile = flag.String("figures", "", "the `page` whose checker table BenchmarkFigures replaces")
+var figuresFile = flag.String("figures", "", "the `page` whose table BenchmarkFigures or BenchmarkGrowth replaces")
 
-// The generated checker table is between these markers in docs/benchmarks.md.
+// These name the generated tables of docs/benchmarks.md, in the comments that enclose them.
 const (
-	beginMark = "<!-- begin: make benchmarks -->\n"
-	endMark   = "<!-- end: make benchmarks -->\n"
+	checkerTable = "make benchmarks"
+	growthTable  = "BenchmarkGrowth"
 )
 
-const figuresHeader = `Measured on %d cores of %s/%s with %s.
+const machineLine = "Measured on %d cores of %s/%s with %s.\n\n"
 
-| history | operations | fast | seconds | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
+const figuresHeader = `| history | operations | fast | seconds | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
 |---|---|---|---|---|---|---|---|---|
 `
 
-// aroundTable returns the text of a page before and after the checker table.
-func aroundTable(t testing.TB, file string) (before, after string) {
+// aroundTable returns the text of a page before and after the named table.
+func aroundTable(t testing.TB, file, name string) (before, after string) {
+	beginMark, endMark := "<!-- begin: "+name+" -->\n", "<!-- end: "+name+" -->\n"
 	page, err := os.ReadFile(file)
 	require.NoError(t, err)
 	before, rest, begins := strings.Cut(string(page), beginMark)
@@ -49,19 +50,37 @@ func aroundTable(t testing.TB, file string) (before, after string) {
 }
 
 func TestFiguresKeepTheRestOfThePage(t *testing.T) {
-	before, after := aroundTable(t, "../../../docs/benchmarks.md")
-	require.Contains(t, before, "## Checker")
-	require.Contains(t, after, "## Server")
-	require.NotContains(t, before+after, "| history |")
+	for name, heading := range map[string]string{checkerTable: "| history |", growthTable: "| contract/limit/reader |"} {
+		before, after := aroundTable(t, "../../../docs/benchmarks.md", name)
+		require.Contains(t, before, "## Checker")
+		require.Contains(t, after, "## Server")
+		require.NotContains(t, before+after, heading)
+	}
+}
+
+// publish replaces the named table of the page that -figures selects, or else prints it.
+func publish(b *testing.B, name, table string) {
+	table = fmt.Sprintf(machineLine, runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version()) + table
+	if *figuresFile == "" {
+		fmt.Print(table)
+		return
+	}
+	before, after := aroundTable(b, *figuresFile, name)
+	require.NoError(b, os.WriteFile(*figuresFile, []byte(before+table+after), 0o644))
+}
+
+// buildProgram builds purgelab, and returns its path.
+func buildProgram(b *testing.B) string {
+	program := filepath.Join(b.TempDir(), "purgelab")
+	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelab").CombinedOutput()
+	require.NoError(b, err, "%s", out)
+	return program
 }
 
 // BenchmarkFigures measures both checkers, for the table in docs/benchmarks.md.
 func BenchmarkFigures(b *testing.B) {
-	program := filepath.Join(b.TempDir(), "purgelab")
-	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelab").CombinedOutput()
-	require.NoError(b, err, "%s", out)
 	const cases = "testdata/cases/"
-	table := fmt.Sprintf(figuresHeader, runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
+	program, table := buildProgram(b), figuresHeader
 	for _, h := range []struct{ name, file, flags string }{
 		{"simulator, 4 clients", simulated(b, 4, 300), ""},
 		{"simulator, 4 clients", simulated(b, 4, 5000), ""},
@@ -89,12 +108,7 @@ func BenchmarkFigures(b *testing.B) {
 			h.name, fast.Operations, fast.Verdict, fast.seconds, fast.peakKiB>>10,
 			porcupine.Verdict, porcupine.seconds, porcupine.peakKiB>>10, ratio)
 	}
-	if *figuresFile == "" {
-		fmt.Print(table)
-		return
-	}
-	before, after := aroundTable(b, *figuresFile)
-	require.NoError(b, os.WriteFile(*figuresFile, []byte(before+table+after), 0o644))
+	publish(b, checkerTable, table)
 }
 
 // simulated generates a history with the simulator and returns the path of its file.
@@ -111,8 +125,8 @@ func simulated(b *testing.B, clients, ops int) string {
 // figure is the result of checking one history, with the time and memory that the check took.
 type figure struct {
 	check.Result
-	seconds float64
-	peakKiB int
+	seconds, cpuSeconds float64
+	peakKiB             int
 }
 
 // measure runs a program and returns its result and cost. It samples the peak memory from /proc,
@@ -127,6 +141,7 @@ func measure(b *testing.B, program string, args []string) (f figure) {
 		select {
 		case err := <-done:
 			f.seconds = time.Since(start).Seconds()
+			f.cpuSeconds = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 			var line struct{ Partitions []check.Result }
 			require.NoError(b, json.Unmarshal(out.Bytes(), &line), "%v: %v", args, err)
 			f.Result = line.Partitions[0]

@@ -3,6 +3,8 @@ package contract
 import (
 	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -20,7 +22,7 @@ import (
 type growthCase struct {
 	contract, limit string
 	// keys says how a compacted topic's writes are spread: "round" writes all keys and then all again, "pairs" each key
-	// twice in a row, and "hot" every other time the same key.
+	// twice in a row, and "hot" every other time the same key. "deleted" is like "hot", and deletes every fourth write.
 	keys string
 	// follows says that the reader keeps up with the producer. Otherwise it reads what is left at the end.
 	follows bool
@@ -42,7 +44,7 @@ func growthCases() (cases []growthCase) {
 			limits = append(limits, "ack_wait")
 		}
 		if c.Name == "nats" {
-			limits = append(limits, "unacked")
+			limits = append(limits, "unacked", "per_subject deleted")
 		}
 		for _, limit := range limits {
 			limit, keys, _ := strings.Cut(limit, " ")
@@ -77,11 +79,13 @@ func (g growthCase) subject(write, writes int) string {
 		return ""
 	case g.keys == "round":
 		return fmt.Sprint("k", write%(writes/2))
-	case g.keys == "hot" && write%2 == 0:
+	case (g.keys == "hot" || g.keys == "deleted") && write%2 == 0:
 		return "hot"
 	}
 	return fmt.Sprint("k", write/2)
 }
+
+func (g growthCase) deletes(write int) bool { return g.keys == "deleted" && write%4 == 2 }
 
 // remaining returns the writes in [from, to) that the limit has left after the last of them.
 func (g growthCase) remaining(from, to, writes int) (left []int) {
@@ -94,6 +98,7 @@ func (g growthCase) remaining(from, to, writes int) (left []int) {
 			left, newer[subject] = append(left, write), true
 		}
 	}
+	left = slices.DeleteFunc(left, g.deletes)
 	slices.Reverse(left)
 	return left
 }
@@ -129,6 +134,9 @@ func (g growthCase) table(c *Contract, writes int) []byte {
 	for write := range writes {
 		tombstone := map[bool]string{true: "true"}[g.limit == "tombstone_age" && write%2 == 1]
 		row("append,,%s,%s,%s,%s,,,,", g.subject(write, writes), tombstone, growthPayload(write), strings.TrimPrefix(b.position(b.start+write), " position="))
+		if g.deletes(write) {
+			row("delete-message,,,,,,,%d,,", b.start+write)
+		}
 		if g.follows && (write+1)%growthBatch == 0 {
 			read(write+1-growthBatch, write+1)
 		}
@@ -154,18 +162,48 @@ func (g growthCase) prepare(t testing.TB, writes int) func() {
 	}
 }
 
+// measure writes a history to a file, and checks it with the program, whose garbage collection is part of the cost.
+func (g growthCase) measure(b *testing.B, program string, writes int) figure {
+	c, err := Find(g.contract)
+	require.NoError(b, err)
+	file := filepath.Join(b.TempDir(), "growth.csv")
+	require.NoError(b, os.WriteFile(file, g.table(&c, writes), 0o644))
+	args := []string{"check", file, "--json", "--semantics", g.contract, "--time-unit", "us", "--timeout", "0"}
+	if limits := g.limits(writes).String(); limits != "" {
+		args = append(args, "--limits", limits)
+	}
+	f := measure(b, program, args)
+	require.Equal(b, verdict.Pass, f.Verdict, f.Reason)
+	return f
+}
+
+const growthHeader = `| contract/limit/reader | writes | CPU seconds | MiB | ten times the writes: CPU seconds | MiB | time ratio | memory ratio |
+|---|---|---|---|---|---|---|---|
+`
+
+// BenchmarkGrowth compares each selected size with the previous one, for the table in docs/benchmarks.md.
 func BenchmarkGrowth(b *testing.B) {
+	program, table := buildProgram(b), growthHeader
 	for _, g := range growthCases() {
+		var previous figure
 		for _, writes := range []int{10_000, 100_000, 1_000_000} {
+			var f figure
 			b.Run(fmt.Sprintf("%s/%d", g, writes), func(b *testing.B) {
-				check := g.prepare(b, writes)
-				b.ReportAllocs()
 				for b.Loop() {
-					check()
+					f = g.measure(b, program, writes)
 				}
+				b.ReportMetric(0, "ns/op") // it includes the making of the history
+				b.ReportMetric(f.cpuSeconds, "CPU-s")
+				b.ReportMetric(float64(f.peakKiB>>10), "MiB")
 			})
+			if previous.peakKiB > 0 && f.peakKiB > 0 {
+				table += fmt.Sprintf("| %s | %d | %.2f | %d | %.2f | %d | %.1f | %.1f |\n", g, writes/10, previous.cpuSeconds, previous.peakKiB>>10,
+					f.cpuSeconds, f.peakKiB>>10, f.cpuSeconds/previous.cpuSeconds, float64(f.peakKiB)/float64(previous.peakKiB))
+			}
+			previous = f
 		}
 	}
+	publish(b, growthTable, table)
 }
 
 // The bytes that a check allocates stand for its work, because they do not depend on the load of the machine.
