@@ -70,6 +70,9 @@ func (s *Source) TimeText(instant int64) string {
 	return strconv.FormatInt(instant, 10)
 }
 
+// HasTimes reports whether delays can be measured. A Jepsen history may only number its events.
+func (s *Source) HasTimes() bool { return !s.untimed }
+
 func (s *Source) hasTime(instant int64) bool { return 1 <= instant && instant <= int64(len(s.times)) }
 
 // Delayed returns a function that adds a delay to a logical time, an event's rank in the history.

@@ -72,7 +72,7 @@ type Option struct {
 var (
 	shortPolls    = Option{string(broker.ShortPolls), "a poll may return fewer messages than are available, or none"}
 	holes         = Option{string(broker.Holes), "offsets increase but need not be consecutive, as with transaction markers"}
-	accepted      = Option{string(broker.AcceptedPurges), "a purge is acknowledged when it is committed and takes effect once, at any later time"}
+	accepted      = Option{string(broker.AcceptedPurges), "a purge is acknowledged when it is committed and takes effect once, after a bounded delay"}
 	staleReads    = Option{string(broker.StaleReads), "a read that is not a consumer's may come from a replica that is behind"}
 	undoneCuts    = Option{string(broker.UndoneCuts), "a deletion of unknown outcome may be seen and later undone"}
 	lows          = Option{string(broker.LowWatermarks), "delete-records reports the lowest start of all replicas, which may be below that of the leader"}

@@ -22,14 +22,22 @@ func readsLag(r *broker.Rules) bool { return r.StaleReads || r.LaggingConsumers 
 // pollsWait reports whether the rules let a poll be empty although a message is available.
 func pollsWait(r *broker.Rules) bool { return r.ShortPolls || r.Prefetch }
 
+// purgesLate reports whether h has a removal that may apply after its acknowledgement.
+func purgesLate(r *broker.Rules, h *History) bool {
+	return h.has(func(o *operation.Op) bool { return o.Removes() && r.AcceptedPurges || o.Outcome == operation.Accepted })
+}
+
+// awaitsMarkers reports whether a reply of h may depend on when a partition gets the marker that ends a transaction.
+func awaitsMarkers(h *History) bool {
+	return h.has(func(o *operation.Op) bool { return o.Ask.Transaction != "" }) &&
+		h.has(func(o *operation.Op) bool { return o.Ask.ReadCommitted || o.F == operation.GetBookmark })
+}
+
 // waitHorizon returns broker.Rules.WaitHorizon. A client's settings decide how long it takes to connect, so the stated
-// delay can only raise the default, and a guess at the unit of the times sets no bound.
+// delay can only raise the default.
 func (c *Contract) waitHorizon(h *History, stated *delay) func(*operation.Op) int64 {
 	assumed := c.defaultDelay(h)
-	switch {
-	case assumed == nil || !c.knowsTimeUnit(h):
-		return nil
-	case stated == nil:
+	if stated == nil {
 		return assumed.horizon
 	}
 	return func(poll *operation.Op) int64 { return min(assumed.horizon(poll), stated.horizon(poll)) }
@@ -49,16 +57,14 @@ func (c *Contract) boundDelays(r *broker.Rules, h *History) (err error) {
 			return fmt.Errorf("--max-purge-delay %q: %w", c.MaxPurgeDelay, err)
 		}
 	}
-	switch {
-	case stated == nil:
-	case c.deletion.Lags:
-		r.MarkerDeadline = stated.deadline
-	case r.AcceptedPurges:
-		r.PurgeDeadline = stated.deadline
-	case readsLag(r):
+	if stated != nil {
+		if !c.deletion.Lags && !r.AcceptedPurges && !readsLag(r) && !pollsWait(r) && !purgesLate(r, h) && !awaitsMarkers(h) {
+			return errors.New("--max-purge-delay needs --semantics iggy, kafka or nats, or --allow accepted-purges, stale-reads, undone-cuts, short-polls or prefetch")
+		}
+		r.PurgeDeadline, r.MarkerDeadline = stated.deadline, stated.deadline
+	}
+	if c.statesLag() {
 		r.Horizon = stated.horizon
-	case !pollsWait(r):
-		return errors.New("--max-purge-delay needs --semantics iggy, kafka or nats, or --allow accepted-purges, stale-reads, undone-cuts, short-polls or prefetch")
 	}
 	if pollsWait(r) {
 		r.WaitHorizon = c.waitHorizon(h, stated)
@@ -66,15 +72,16 @@ func (c *Contract) boundDelays(r *broker.Rules, h *History) (err error) {
 	if c.delay != boundedDelay {
 		return nil
 	}
-	switch assumed := c.defaultDelay(h); {
-	case stated != nil:
+	assumed := c.defaultDelay(h)
+	if stated != nil {
 		r.Horizon = func(read *operation.Op) int64 { return min(assumed.horizon(read), stated.horizon(read)) }
-	case c.base.AcceptedPurges: // a restart must not explain the loss of a log
-		r.Horizon, r.PurgeDeadline = assumed.horizon, assumed.deadline
-	case c.knowsTimeUnit(h):
-		r.Horizon, r.PurgeDeadline = assumed.horizon, assumed.afterFaults
-	default:
-		r.Horizon = assumed.horizon
+		return nil
+	}
+	r.Horizon, r.MarkerDeadline = assumed.horizon, assumed.afterFaults
+	if c.base.AcceptedPurges { // a restart must not explain the loss of a log
+		r.PurgeDeadline = assumed.deadline
+	} else if purgesLate(r, h) {
+		r.PurgeDeadline = defaultDelayIn(h, c.unitOfPurges(h)).afterFaults
 	}
 	return nil
 }
@@ -88,48 +95,48 @@ const (
 	boundedDelay
 )
 
-// askDelay asks how late a purge may apply, and how far a read may lag.
+// askDelay asks how late a purge or a transaction's marker may apply, and how far a read may lag.
 func (c *Contract) askDelay(h *History) *question {
 	if c.delay != openDelay || c.statesLag() {
 		return nil
 	}
 	rules := c.weakenedRules()
-	late := func(o *operation.Op) bool {
-		return o.Removes() && rules.AcceptedPurges || o.Outcome == operation.Accepted
-	}
 	lags := readsLag(&rules) || h.has(func(o *operation.Op) bool {
 		ofTopic := rules.With(true, allowancesOf(o)...)
 		return readsLag(&ofTopic)
 	})
-	// Where the user has allowed late purges, a guess at the unit of the times must not take that back.
-	purgesLate := c.MaxPurgeDelay == "" && h.has(late) && (c.base.AcceptedPurges || c.knowsTimeUnit(h))
-	if !lags && !purgesLate {
+	var unlimited, limited, remedy string
+	unitOf := c.unitOfDefaultDelay
+	switch {
+	case lags:
+		unlimited, limited, remedy = "if the broker may lag by any time", "if it lags by at most ", "record the faults and a settled event after each"
+	case c.MaxPurgeDelay != "":
+		return nil
+	case purgesLate(&rules, h):
+		unlimited, limited, remedy = "if a purge may take any time", "if a purge takes at most ", "record a settled event after each purge"
+		unitOf = c.unitOfPurges
+	case c.MaxMarkerDelay == "" && awaitsMarkers(h):
+		unlimited, limited, remedy = "if closing a transaction may take any time", "if it takes at most ", "record the faults and a settled event after each"
+	default:
 		return nil
 	}
-	assumed := c.defaultDelay(h)
-	if assumed == nil {
-		return nil
-	}
-	first := assumed.deadline(1)
+	unit := unitOf(h)
+	first := defaultDelayIn(h, unit).deadline(1)
 	if !h.has(func(o *operation.Op) bool { return o.Call > first }) {
 		return nil
 	}
+	switch {
+	case !h.source.HasTimes():
+		limited, remedy = "without a delay", "give every event a time, in the order of the indexes"
+	case c.knowsTimeUnit(h):
+		limited, remedy = limited+DefaultDeletionDelay, remedy+", or set --max-purge-delay"
+	default:
+		limited += DefaultDeletionDelay + " and the unit of the times is " + unit
+		remedy = "name the unit with --time-unit, " + remedy + ", or set --max-purge-delay"
+	}
 	unbounded, bounded := *c, *c
 	unbounded.delay, bounded.delay = anyDelay, boundedDelay
-	q := &question{
-		readings: []reading{{unbounded, h, "if a purge may take any time"}, {bounded, h, "if a purge takes at most " + DefaultDeletionDelay}},
-		spares:   verdict.Fail,
-		remedy:   "record a settled event after each purge, or set --max-purge-delay",
-	}
-	if lags {
-		q.readings[0].when, q.readings[1].when = "if the broker may lag by any time", "if it lags by at most "+DefaultDeletionDelay
-		q.remedy = "record the faults and a settled event after each, or set --max-purge-delay"
-	}
-	if !c.knowsTimeUnit(h) {
-		q.readings[1].when += " and the unit of the times is " + c.unitOfDefaultDelay(h)
-		q.remedy = "name the unit with --time-unit, " + q.remedy
-	}
-	return q
+	return &question{[]reading{{unbounded, h, unlimited}, {bounded, h, limited}}, verdict.Fail, remedy}
 }
 
 // delay is a length of time on the clock of one history.
@@ -149,9 +156,15 @@ func newDelay(h *History, value, unit string) (*delay, error) {
 	return &delay{deadline, disturbed}, err
 }
 
-// defaultDelay returns DefaultDeletionDelay, or nil if the history has no times.
-func (c *Contract) defaultDelay(h *History) *delay {
-	d, _ := newDelay(h, DefaultDeletionDelay, c.unitOfDefaultDelay(h))
+func (c *Contract) defaultDelay(h *History) *delay { return defaultDelayIn(h, c.unitOfDefaultDelay(h)) }
+
+// defaultDelayIn returns DefaultDeletionDelay if the times of h have the given unit. In a history without times, any two
+// events may be further apart than that.
+func defaultDelayIn(h *History, unit string) *delay {
+	if !h.source.HasTimes() {
+		return &delay{deadline: func(instant int64) int64 { return instant }}
+	}
+	d, _ := newDelay(h, DefaultDeletionDelay, unit)
 	return d
 }
 

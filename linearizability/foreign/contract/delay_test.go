@@ -1,13 +1,16 @@
 package contract
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/run"
 )
 
 // withPauses loads a script whose times are milliseconds, and in which each line "pause" lasts the given time.
@@ -33,6 +36,8 @@ func TestEveryDelayIsBounded(t *testing.T) {
 		stream = "append payloads=a;b position=1\npoll strategy=first max=9 key=d auto_commit=true records=1=a;2=b\n"
 		log    = "append payloads=a;b position=0\npoll strategy=first max=9 records=0=a;1=b\n"
 		cut    = log + "delete-records at=1 position=1\npause\nappend payloads=c position=2\n"
+		commit = "append payloads=a position=0 transactional_id=t\nend-transaction transactional_id=t committed=true\npause\n"
+		fetch  = "poll strategy=offset at=0 max=9 isolation_level=read_committed"
 		trim   = stream + "purge keep=1 count=1\npause\nappend payloads=c position=3\n"
 	)
 	for _, test := range []struct{ contracts, allow, script string }{
@@ -51,6 +56,8 @@ func TestEveryDelayIsBounded(t *testing.T) {
 		{"continue kafka", "stale-reads", log + "pause\npoll strategy=offset at=1 code=offset-out-of-range\npoll strategy=offset at=1 records=1=b"},
 		{"restart", "stale-reads", log + "purge\nappend payloads=c position=0\npause\npoll strategy=first max=1 records=0=a"},
 		{"restart", "accepted-purges", log + "purge\npause\npoll strategy=first max=1 records=0=a\nappend payloads=c position=0"},
+		{"restart", "accepted-purges", "purge\npause\n" + log + "append payloads=c position=0\npoll strategy=first max=9 records=0=c"},
+		{"continue kafka", "", commit + fetch + "\n" + fetch + " records=0=a"},
 		{"continue kafka", "undone-cuts", log + "delete-records at=1 outcome=info\nlist-offsets position=1\npause\nlist-offsets position=1\nlist-offsets position=0"},
 	} {
 		for name := range strings.FieldsSeq(test.contracts) {
@@ -62,6 +69,9 @@ func TestEveryDelayIsBounded(t *testing.T) {
 			assert.Regexp(t, "^pass", judge("", test.script, 29*second), where)
 			assert.Regexp(t, "^undecided: the history passes if .* any time, and fails if .* at most 30s", judge("", test.script, 2*hour), where)
 			assert.Regexp(t, "^pass", judge("3h", test.script, 2*hour), where)
+			unknownUnit := declared(t, history.Declaration{Semantics: name, Allow: strings.Fields(test.allow)})
+			assert.Regexp(t, "^pass", summary(t, reportOf(t, unknownUnit, loadScript(t, strings.Replace(test.script, "pause\n", "", 1)))), where)
+			assert.Regexp(t, "^undecided: .*--time-unit", summary(t, reportOf(t, unknownUnit, withPauses(t, test.script, 2*hour))), where)
 			if name != "kafka" && name != "iggy" { // their flag is about removals
 				assert.Regexp(t, "^fail", judge("1h", test.script, 2*hour), where)
 			}
@@ -95,6 +105,8 @@ func TestEveryWaitIsBounded(t *testing.T) {
 				assert.Regexp(t, "^undecided: .*longer than a delay may last, and only "+test.allow, judge("", test.script, pause), where)
 			}
 			assert.Regexp(t, "^pass", judge("5h", test.script, hour), where)
+			unknownUnit := declared(t, history.Declaration{Semantics: name, Allow: []string{test.allow}})
+			assert.Regexp(t, "^undecided: .*--time-unit", summary(t, reportOf(t, unknownUnit, withPauses(t, test.script, hour))), where)
 			during := strings.ReplaceAll(test.script, "pause", "kill process=nemesis\npause\nfault-free process=nemesis")
 			assert.Regexp(t, "^pass", judge("", during, hour), where)
 		}
@@ -151,10 +163,50 @@ func TestLimitThatRemovesNothing(t *testing.T) {
 	}
 }
 
-// The recording has microseconds, and its purge is less than four seconds late.
-func TestGuessAtTheUnitDoesNotBoundAcceptedPurges(t *testing.T) {
-	for unit, want := range map[string]string{"": "^pass", "us": "^pass", "ms": "^undecided"} {
+// The recording has microseconds, and its purge is less than four seconds late. In milliseconds, most replies would
+// take over a second.
+func TestPassNamesTheUnitThatItAssumesOfAcceptedPurges(t *testing.T) {
+	for unit, want := range map[string]string{"": "^pass .*at most 30s late if it is us", "us": "^pass", "ms": "^undecided"} {
 		c := declared(t, history.Declaration{Semantics: "restart", Allow: []string{"accepted-purges"}, TimeUnit: unit})
-		assert.Regexp(t, want, summary(t, reportOf(t, c, loadCase(t, "iggy/miss-old-purge-excuses-loss.csv"))), unit)
+		r := reportOf(t, c, loadCase(t, "iggy/miss-old-purge-excuses-loss.csv"))
+		got := fmt.Sprint(r.Total, r.NotJudged)
+		assert.Regexp(t, want, got, unit)
+		assert.Equal(t, unit == "", strings.Contains(got, "late if it is"), got)
 	}
+}
+
+// The simulator's clock has microseconds, which its histories do not declare. Some of its purges have a condition, and
+// so may have no effect, but only until their deadline.
+func TestSimulatedAcceptedPurgesPass(t *testing.T) {
+	for seed := range uint64(4) {
+		r, err := run.Run(t.Context(), run.Settings{Seed: 1 + seed, Faults: "all", Ops: 600, PurgeAck: "accepted", NoTrace: true})
+		require.NoError(t, err)
+		var file bytes.Buffer
+		require.NoError(t, r.WriteHistory(&file))
+		h, err := LoadStream("run", &file)
+		require.NoError(t, err)
+		assert.Regexp(t, "^pass", summary(t, reportOf(t, declared(t, *h.Declared), h)), seed)
+
+		// A short delay may fail, but then both checkers must say so.
+		short := declared(t, history.Declaration{Semantics: "restart", MaxPurgeDelay: "30000"})
+		assert.Regexp(t, "^(pass|fail)", summary(t, reportOf(t, short, h)), seed)
+	}
+}
+
+// Each event of this history may be any time after the previous one.
+func TestDelayWithoutTimes(t *testing.T) {
+	const sends = `{:process 0 :type :invoke :f :send :value [[:send 1 10]]}
+{:process 0 :type :ok :f :send :value [[:send 1 [0 10]]]}
+`
+	h, err := LoadStream("jepsen", strings.NewReader(sends+`{:process 1 :type :invoke :f :poll :value [[:poll]]}
+{:process 1 :type :ok :f :poll :value [[:poll {1 [[0 10]]}]]}
+`))
+	require.NoError(t, err)
+	require.False(t, h.source.HasTimes())
+	c := declared(t, history.Declaration{Semantics: "continue", Allow: []string{"stale-reads", "short-polls"}})
+	assert.Regexp(t, "^pass", summary(t, reportOf(t, c, h)))
+
+	h.Foreign = loadScript(t, "append payloads=a;b position=0\ndelete-records at=1 position=1\nlist-offsets which=earliest position=0\n"+
+		"list-offsets which=earliest position=1\npoll strategy=first max=9 records=1=b").Foreign
+	assert.Regexp(t, "^undecided: .*fails without a delay .*give every event a time", summary(t, reportOf(t, c, h)))
 }

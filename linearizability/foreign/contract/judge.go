@@ -173,7 +173,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	} else if rep.Total.Verdict == verdict.Fail {
 		rep.Account = nil
 	}
-	rep.NotJudged = slices.Concat(rep.NotJudged, c.given(), c.givenByTopic(h, parts), h.listOtherWriters(parts), h.listOmissions(), h.Notes)
+	rep.NotJudged = slices.Concat(rep.NotJudged, c.assumedUnit(h, rep.Evidence, &rep.Findings), c.given(), c.givenByTopic(h, parts), h.listOtherWriters(parts), h.listOmissions(), h.Notes)
 	if rep.NotJudged == nil {
 		rep.NotJudged = []NotJudged{}
 	}

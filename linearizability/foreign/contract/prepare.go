@@ -99,7 +99,7 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 	return r, err
 }
 
-// deletionDeadline returns lifecycle.History.Deadline. It is nil if the default applies, and the history has no times.
+// deletionDeadline returns lifecycle.History.Deadline.
 func (c *Contract) deletionDeadline(h *History) (func(instant int64) int64, error) {
 	switch {
 	case !c.deletion.Lags:
@@ -107,8 +107,7 @@ func (c *Contract) deletionDeadline(h *History) (func(instant int64) int64, erro
 	case c.MaxPurgeDelay != "":
 		return c.after(h, "--max-purge-delay", c.MaxPurgeDelay)
 	}
-	deadline, _ := h.source.After(DefaultDeletionDelay, c.unitOfDefaultDelay(h))
-	return deadline, nil
+	return c.defaultDelay(h).deadline, nil
 }
 
 // after returns a function that adds the value of a setting to a logical time; see foreign.Source.After.

@@ -1,9 +1,6 @@
 package contract
 
 import (
-	"cmp"
-	"time"
-
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -104,21 +101,6 @@ func (c *Contract) askCommits(h *History) *question {
 		readings: []reading{{last, h, "if a bookmark is the last offset read"}, {next, h, ifNextOffset}},
 		remedy:   "say which with --commits " + LastRead + " or --commits " + NextOffset,
 	}
-}
-
-// unitOfDefaultDelay returns the unit of the times of h. If that is unknown, it returns the possible one under which
-// DefaultDeletionDelay excuses least, so that a pass holds under each of them.
-func (c *Contract) unitOfDefaultDelay(h *History) string {
-	if c.knowsTimeUnit(h) {
-		return cmp.Or(c.TimeUnit, h.TimeUnit())
-	}
-	timeout, _ := time.ParseDuration(DefaultDeletionDelay)
-	return h.source.CoarsestUnit(h.Foreign, timeout)
-}
-
-func (c *Contract) knowsTimeUnit(h *History) bool {
-	_, err := c.after(h, "", DefaultDeletionDelay)
-	return err == nil
 }
 
 // askCompaction asks whether a topic is compacted, if the cleaner could remove one of its records.

@@ -27,7 +27,7 @@ func (p *Partition) longWaits(e Evidence) (out []Hollow) {
 		}
 		if first := p.starved(excused); first != nil {
 			out = append(out, Hollow{a, fmt.Sprintf("polls like %q missed a message for longer than a delay may last, and only %s excuses that; "+
-				"record the faults, or set --max-purge-delay", first.DescribeRequest(), a)})
+				"record the faults, or set --max-purge-delay or --time-unit", first.DescribeRequest(), a)})
 		}
 	}
 	return out
