@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,7 +99,7 @@ var rows = map[kmsg.Key]row{
 	},
 	kmsg.DeleteRecords: {fates: alone, write: always(deleteRecordsRequest("t", latest)), later: nextRecord, refusal: kerr.PolicyViolation, hasValue: true},
 	kmsg.CreateTopics: {fates: alone, write: always(createRequest("t", 1)), later: then(deleteRequest("t")), refusal: kerr.PolicyViolation, before: func(x *trial) {
-		x.kafka.serve(x.a, deleteRequest("t"))
+		x.serve(x.a, deleteRequest("t"))
 	}},
 	kmsg.DeleteTopics:            {fates: alone, write: always(deleteRequest("t")), later: then(createRequest("t", 1)), refusal: kerr.TopicDeletionDisabled},
 	kmsg.AlterConfigs:            retentionRow(retentionRequest),
@@ -175,151 +175,9 @@ func retentionRow(request func(retention string) kmsg.Request) row {
 		write: func(c cell) kmsg.Request { return request(either(c.falsification == ignored, "1", "-1")) },
 		before: func(x *trial) {
 			if x.falsification == ignored {
-				x.kafka.serve(x.a, request("1"))
+				x.serve(x.a, request("1"))
 			}
 		},
-	}
-}
-
-// trial plays one cell, or its twin.
-type trial struct {
-	*script
-	cell
-	kafka     scriptedKafka
-	falsifies bool
-	written   int64 // by settle
-}
-
-// settle lets every delay pass, and reads everything.
-func (x *trial) settle() {
-	x.wait(settling)
-	if x.key == kmsg.AlterConfigs || x.key == kmsg.IncrementalAlterConfigs {
-		if x.delivery == unanswered && x.falsification == ignored { // otherwise DescribeConfigs agrees with the false reply
-			x.describe("retention.ms", either(x.kafka.expires, "-1", "1"))
-		}
-		x.mu.Lock()
-		x.liftLimits(x.topics["t"], x.topics["t"].alteredAt+settling.Microseconds())
-		x.mu.Unlock()
-		x.written++
-		x.kafka.serve(x.a2, produceRequest("t", 0, -1, batchAt(x.written, "r")))
-		x.kafka.show(x.recorder)
-		x.wait(time.Second)
-		x.kafka.start = either(x.kafka.expires, x.kafka.start, x.kafka.end)
-	}
-	x.kafka.show(x.recorder)
-	x.brokerErred = x.brokerErred || x.topics["t"].exists && !x.kafka.exists // as in finalRead
-}
-
-func (x *trial) meetFate() {
-	switch x.fate {
-	case commits, aborts:
-		x.kafka.serve(x.a, endRequest(x.fate == commits))
-	case isFenced:
-		x.kafka.serve(x.a2, initRequest())
-	case timesOut:
-		x.wait(scriptedTimeout)
-		x.kafka.fence()
-	}
-}
-
-func (x *trial) is(f falsification) bool { return x.falsifies && x.falsification == f }
-
-func (x *trial) play() outcome {
-	r, k := rows[x.key], &x.kafka
-	k.serve(x.a, createRequest("t", 1), produceRequest("t", 0, -1, batchAt(0, "ab")), commitRequest("t", 0, 1))
-	if x.fate != noTransaction {
-		k.serve(x.a, initRequest(), joinRequest(), numberedRequest("k", 0, true))
-	}
-	if x.fate != noTransaction && x.key != kmsg.WriteTxnMarkers { // an administrator aborts only in the topic
-		k.serve(x.a, txnCommitRequest(2))
-	}
-	k.show(x.recorder)
-	if r.before != nil {
-		r.before(x)
-	}
-	x.settle()
-	write := r.write(x.cell)
-	x.sendWrite(r, write)
-	if !x.is(late) {
-		x.settle()
-	}
-	k.serve(x.a, r.later(x.cell)...)
-	if x.is(twice) {
-		x.settle()
-	}
-	if x.is(late) || x.is(twice) {
-		x.force(write)
-	}
-	x.settle()
-	if !r.ends {
-		x.meetFate()
-	}
-	if x.key == kmsg.TxnOffsetCommit && x.fate != commits && (x.is(refused) || x.is(late) || x.is(twice)) {
-		k.commit = 5 // the effect outlasts the transaction
-	}
-	x.settle()
-	return x.end()
-}
-
-// force applies a write even if a correct broker would refuse it, or take it for a retry.
-func (x *trial) force(write kmsg.Request) {
-	k := &x.kafka
-	switch write := write.(type) {
-	case *kmsg.ProduceRequest:
-		k.store(write.Topics[0].Partitions[0].Records)
-	case *kmsg.EndTxnRequest:
-		if x.fate == isFenced || x.fate == timesOut {
-			k.aborted, k.commit = nil, 2
-		}
-		k.apply(write)
-	default:
-		k.apply(write)
-	}
-}
-
-// sendWrite records the write with its reply, which is false unless the trial is the twin.
-func (x *trial) sendWrite(r row, write kmsg.Request) {
-	k := &x.kafka
-	value, code := k.clone().apply(write)
-	if x.is(early) {
-		x.takeEffectEarly(write)
-	}
-	if x.delivery == retried {
-		x.a2.exchange(write, nil)
-	}
-	switch {
-	case x.is(ignored), x.is(late):
-		code = 0
-	case x.is(refused):
-		x.force(write)
-		code = r.refusal.Code
-	case x.is(misstated) && r.hasValue:
-		k.apply(write)
-		value++
-	case x.is(misstated): // the only value is the error
-		k.apply(write)
-		code = either(code == 0, 0, r.refusal.Code)
-	case !x.is(early):
-		k.apply(write)
-	}
-	if x.delivery == unanswered {
-		x.a.exchange(write, nil)
-	} else {
-		x.a.exchange(write, writeReply(write, value, code))
-	}
-}
-
-// takeEffectEarly shows a write before it is sent, or one of a transaction before that ends.
-func (x *trial) takeEffectEarly(write kmsg.Request) {
-	k := &x.kafka
-	x.force(write)
-	switch {
-	case x.key == kmsg.TxnOffsetCommit:
-		k.commit = k.pending
-	case x.key == kmsg.Produce && x.fate != noTransaction:
-		k.openAt = none
-	default:
-		x.settle()
 	}
 }
 
@@ -341,18 +199,42 @@ func TestEachRuleHasARowOrAReason(t *testing.T) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(rules)), listed)
 }
 
+// requireVerdicts plays a cell and its twin, each on a new subject.
+func (c cell) requireVerdicts(t *testing.T, newSubject func() subject) {
+	play := func(falsifies bool) outcome {
+		return (&trial{kafka: newSubject(), script: newScript(t, 1), cell: c, falsifies: falsifies}).play()
+	}
+	twin := play(false)
+	require.Equal(t, verdict.Pass, twin.Total.Verdict, "the twin: %s", twin)
+	o := play(true)
+	want, reason := expected(c)
+	require.Equal(t, want, o.Total.Verdict, "%s %s", o, reason)
+}
+
 func TestFalseReplies(t *testing.T) {
 	suite.Integration(t)
 	for _, c := range cells() {
 		t.Run(c.String(), func(t *testing.T) {
-			play := func(falsifies bool) outcome {
-				return (&trial{script: newScript(t, 1), cell: c, kafka: newScriptedKafka(), falsifies: falsifies}).play()
-			}
-			twin := play(false)
-			require.Equal(t, verdict.Pass, twin.Total.Verdict, "the twin: %s", twin)
-			o := play(true)
-			want, reason := expected(c)
-			require.Equal(t, want, o.Total.Verdict, "%s %s", o, reason)
+			c.requireVerdicts(t, func() subject { return new(newScriptedKafka()) })
 		})
 	}
+}
+
+func TestFalseRepliesOfKafka(t *testing.T) {
+	suite.E2E(t, "kafka-clients")
+	suite.Nightly(t)
+	address := startKafka(t, 1)[0].address
+	// Many cells wait for a timeout at once, but only a few may work, so that no timeout comes early.
+	turns := make(chan struct{}, 4)
+	var running sync.WaitGroup
+	for _, c := range cells() {
+		turns <- struct{}{}
+		running.Go(func() {
+			defer func() { <-turns }()
+			t.Run(c.String(), func(t *testing.T) {
+				c.requireVerdicts(t, func() subject { return newRealKafka(t, address, c.fate == timesOut, turns) })
+			})
+		})
+	}
+	running.Wait()
 }

@@ -30,6 +30,11 @@ func batchAt(offset int64, letters string, changes ...func(*kmsg.RecordBatch)) [
 	for _, change := range changes {
 		change(&b)
 	}
+	return encodeBatch(&b)
+}
+
+// encodeBatch sets the length and the checksum.
+func encodeBatch(b *kmsg.RecordBatch) []byte {
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[lengthAt:], uint32(len(raw)-afterLength))
 	binary.BigEndian.PutUint32(raw[magicAt+1:], crc32.Checksum(raw[afterChecksum:], castagnoli))

@@ -113,9 +113,12 @@ func (b scriptedBroker) commit(offset int64) {
 	b.exchange(commitRequest("t", 0, offset), committed())
 }
 
+func offsetFetchRequest(stable bool) kmsg.Request {
+	return &kmsg.OffsetFetchRequest{Version: 7, Group: "g", RequireStable: stable, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
+}
+
 func (b scriptedBroker) readCommit(stable bool, offset int64) {
-	b.exchange(
-		&kmsg.OffsetFetchRequest{Version: 7, Group: "g", RequireStable: stable, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}},
+	b.exchange(offsetFetchRequest(stable),
 		&kmsg.OffsetFetchResponse{Topics: []kmsg.OffsetFetchResponseTopic{{Topic: "t", Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Offset: offset}}}}})
 }
 

@@ -131,7 +131,10 @@ func (k *scriptedKafka) apply(req kmsg.Request) (value int64, code int16) {
 		k.fence()
 		return int64(k.epoch), 0
 	case *kmsg.AddPartitionsToTxnRequest:
-		k.isOpen = k.isOpen || req.ProducerEpoch == k.epoch
+		if req.ProducerEpoch != k.epoch {
+			return 0, kerr.ProducerFenced.Code
+		}
+		k.isOpen = true
 	case *kmsg.TxnOffsetCommitRequest:
 		if req.ProducerEpoch != k.epoch || !k.isOpen {
 			return 0, kerr.InvalidProducerEpoch.Code
@@ -140,6 +143,7 @@ func (k *scriptedKafka) apply(req kmsg.Request) (value int64, code int16) {
 	case *kmsg.EndTxnRequest:
 		code = k.endTxn(req)
 	case *kmsg.WriteTxnMarkersRequest:
+		k.isOpen = true // Kafka writes this marker even without a transaction
 		k.endTransaction(req.Markers[0].Committed)
 	default:
 		panic(fmt.Sprintf("%T is no write", req))
@@ -187,13 +191,27 @@ func writeReply(req kmsg.Request, value int64, code int16) kmsg.Response {
 	return resp
 }
 
-// serve records a write with its correct reply.
+func (k *scriptedKafka) respond(req kmsg.Request) kmsg.Response {
+	value, code := k.apply(req)
+	return writeReply(req, value, code)
+}
+
+// serve records some writes with their correct replies.
 func (k *scriptedKafka) serve(b scriptedBroker, requests ...kmsg.Request) {
 	for _, req := range requests {
-		value, code := k.apply(req)
-		b.exchange(req, writeReply(req, value, code))
+		b.exchange(req, k.respond(req))
 	}
 }
+
+func (k *scriptedKafka) model() *scriptedKafka { return k.clone() }
+
+func (k *scriptedKafka) timeOut() { k.fence() }
+
+func (k *scriptedKafka) expire() { k.start = either(k.expires, k.start, k.end) }
+
+func (k *scriptedKafka) revealOpen() { k.openAt = none }
+
+func (k *scriptedKafka) revealAborted() { k.aborted = nil }
 
 // show records the reads of the recorder's final read.
 func (k *scriptedKafka) show(b scriptedBroker) {

@@ -122,6 +122,7 @@ log.index.size.max.bytes=262144
 log.initial.task.delay.ms=200
 log.retention.check.interval.ms=200
 offsets.retention.check.interval.ms=200
+transaction.abort.timed.out.transaction.cleanup.interval.ms=200
 `
 
 // authorizerProperties suit one node. Several controllers would need a super user to elect their leader.
