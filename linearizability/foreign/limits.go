@@ -127,6 +127,8 @@ func checkWire(o *operation.Op) error {
 		return fmt.Errorf("age_ms has %d ages for %d payloads", len(w.AgesMillis), n)
 	case w.Keys != nil && len(w.Keys) != n:
 		return fmt.Errorf("keys has %d keys for %d payloads", len(w.Keys), n)
+	case w.ReadKeys != nil && len(w.ReadKeys) != len(o.Answer.Records):
+		return fmt.Errorf("read_keys has %d keys for %d records", len(w.ReadKeys), len(o.Answer.Records))
 	case slices.ContainsFunc(w.Tombstones, func(k uint32) bool { return int(k) >= n || o.SubjectOf(int(k)) == "" }):
 		return errors.New("tombstones: expected the indexes, from 0, of payloads that have a key")
 	}

@@ -9,6 +9,10 @@ import (
 // RecordingSignature is the first line of a file that purgelab record kafka has written.
 const RecordingSignature = "# Recorded by purgelab record kafka.\n"
 
+// PlaceSeparator may follow the name that a recorder has derived from a record's contents. The rest of the payload then
+// tells equal records apart, as in 1c753ff725-2d142a@7.
+const PlaceSeparator = "@"
+
 // DefaultDeletionDelay is the default of request.timeout.ms, after which Kafka's clients give up on a broker.
 const DefaultDeletionDelay = "30s"
 
@@ -40,6 +44,11 @@ const DefaultDeletionDelay = "30s"
 //	stable        true on a get-bookmark that is refused while an open transaction has stored the bookmark, as with RequireStable
 //	fences        true on an abort by a newer producer, after which no commit of that transactional_id may succeed
 //	unmarked      true on the end of a transaction that has only stored bookmarks of the partition, and leaves no hole in it
+//	undated       true on an append whose payloads lack a timestamp, so that another client may well send the same
+//	renewed       true on a poll whose messages were all stored after the last deletion of the topic
+//	producers     on a poll, pairs of an offset and the session that the broker has stored with the messages from there
+//	              on, such as [[4,65536],[9,-1]]. The session -1 is none, as before the first pair.
+//	read_keys     the key of each message of a poll, or "", if the topic is compacted
 const (
 	AllowEvent    = "topic-allow"
 	LimitsEvent   = "topic-limits"

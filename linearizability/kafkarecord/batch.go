@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/linearizability/history"
 )
 
 // These are the places of fields in a batch, and the bits of its attributes.
@@ -35,6 +37,8 @@ type record struct {
 	offset, timestamp int64
 	// digest covers the key, the value and the headers.
 	digest uint64
+	// session is that of its batch.
+	session int64
 	// key is a digest of the key, or 0 if there is none. tombstone is set if there is a key, and no value.
 	key       uint64
 	tombstone bool
@@ -58,7 +62,7 @@ func (r *record) appendName(b []byte) []byte {
 // appendEarlierName is appendName for a record from before the recording. The checker takes two of those with one name
 // for one record that is stored twice.
 func (r *record) appendEarlierName(b []byte) []byte {
-	return append(strconv.AppendInt(append(r.appendName(b), '@'), r.offset, 10), "-earlier"...)
+	return append(strconv.AppendInt(append(r.appendName(b), history.PlaceSeparator...), r.offset, 10), "-earlier"...)
 }
 
 func appendHex(b []byte, n uint64, digits int) []byte {
@@ -127,6 +131,18 @@ func offsetAfter(src []byte) (next int64) {
 	return next
 }
 
+// anonymous is the session of a batch whose producer is not idempotent.
+const anonymous = -1
+
+// sessionOfBatch returns the number under which the history knows the producer and the epoch of a batch.
+func sessionOfBatch(batch *kmsg.RecordBatch) int64 {
+	const epochBits, sessionMask = 16, 1<<63 - 1
+	if batch.ProducerID < 0 || batch.FirstSequence < 0 {
+		return anonymous
+	}
+	return (batch.ProducerID<<epochBits | int64(batch.ProducerEpoch)) & sessionMask
+}
+
 func (all *batches) add(batch *kmsg.RecordBatch, aborted bool, decompressor kgo.Decompressor) error {
 	all.next = batch.FirstOffset + int64(batch.LastOffsetDelta) + 1
 	all.transactional = all.transactional || batch.Attributes&(transactionalBit|controlBit) != 0
@@ -147,7 +163,7 @@ func (all *batches) add(batch *kmsg.RecordBatch, aborted bool, decompressor kgo.
 	for i := range batch.NumRecords {
 		fields := kbin.Reader{Src: in.VarintBytes()}
 		fields.Int8() // the attributes, which are unused
-		r := record{timestamp: batch.FirstTimestamp + fields.Varlong(), offset: batch.FirstOffset + int64(fields.Varint())}
+		r := record{timestamp: batch.FirstTimestamp + fields.Varlong(), offset: batch.FirstOffset + int64(fields.Varint()), session: sessionOfBatch(batch)}
 		if !fields.Ok() {
 			return errInvalidBatch
 		}

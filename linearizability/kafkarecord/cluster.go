@@ -82,6 +82,8 @@ type topic struct {
 	deletedAt int64
 	// goneAt is the time of the last reply that acknowledged a deletion, or 0.
 	goneAt int64
+	// goneMillis is the wall clock at the call of that deletion.
+	goneMillis int64
 	// exists is set if a reply has shown the topic, and no request can have deleted it since.
 	exists bool
 	// changedAt is the time of the last reply that acknowledged its deletion or creation.
@@ -120,6 +122,8 @@ type partition struct {
 	// sent counts the records of every Produce, and answered those with a certain outcome. No topic since the last
 	// deletion can have got sentToDeleted of them.
 	sent, answered, sentToDeleted int64
+	// deletedEnd is an end that the last deleted topic had reached.
+	deletedEnd int64
 	// cuts counts the open DeleteRecords, and cutAt is the return of the last.
 	cuts  int
 	cutAt int64

@@ -238,6 +238,9 @@ func (c *connection) completeRead(o *part[address], offset int64, reply *fetchRe
 	held := committed && 0 <= reply.LastStableOffset && reply.LastStableOffset <= offset && offset < end
 	switch {
 	case len(records) > 0:
+		if p.isRenewed(records, end) {
+			o.wire = o.wire.flag("renewed")
+		}
 		c.noteReturned(&o.operation, offset, reply.next)
 		o.writeRecords(records, level, bounds, resumeAt, now)
 	case resumeAt != nil && reply.next > offset:
@@ -300,7 +303,12 @@ func (c *connection) noteReturned(o *operation, from, to int64) {
 
 // writeRecords completes a Fetch that has returned records.
 func (o *operation) writeRecords(records []record, level int8, bounds, resumeAt fields, now int64) {
+	wire := slices.Clip(o.wire)
 	for line := range slices.Chunk(records, recordsPerLine) {
+		o.wire = appendProducers(wire, line)
+		if o.partition.topic.compacted { // a record of another writer may replace one of the recording
+			o.wire = o.wire.keys("read_keys", line)
+		}
 		answer := append(append(o.from.scratch[:0], bounds...).key("records"), '[')
 		for i := range line {
 			r := &line[i]

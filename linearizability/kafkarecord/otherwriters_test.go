@@ -150,6 +150,20 @@ func TestAnotherWriterMayDisplaceARecord(t *testing.T) {
 	}
 }
 
+func TestAnotherWriterDisplacesOnlyItsOwnKeys(t *testing.T) {
+	play := func(elapsed time.Duration, end int64) outcome {
+		s := newScript(t, 1)
+		s.a.createCompacted("600000")
+		s.a.write(-1, 0, "", keyed("k=a"))
+		s.wait(elapsed)
+		s.a.read(0, holding(end, stored(1, "j=b")))
+		return s.end()
+	}
+	play(time.Minute, 2).requireFail(t, "lost append")
+	play(time.Hour, 2).requireUndecided(t, "another writer may have displaced it")   // by a tombstone that has expired
+	play(time.Minute, 3).requireUndecided(t, "another writer may have displaced it") // by the record that nobody has read
+}
+
 // The recorder itself must read the records of the other writer, before a deletion and at the end.
 func TestRecorderReadsWhatNoClientHas(t *testing.T) {
 	eachMode(t, []string{"correct"}, func(t *testing.T, mode string) {

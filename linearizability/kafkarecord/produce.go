@@ -147,9 +147,8 @@ func describeWrite(o *part[write], appendTime bool) {
 		ask = append(r.appendName(append(ask, '"')), `",`...)
 	}
 	ask[len(ask)-1] = ']'
-	if b.producer >= 0 && b.sequence >= 0 {
-		const epochBits, sessionMask = 16, 1<<63 - 1
-		ask = ask.number("session", (b.producer<<epochBits|int64(b.epoch))&sessionMask).number("sequence", int64(b.sequence))
+	if session := b.records[0].session; session != anonymous {
+		ask = ask.number("session", session).number("sequence", int64(b.sequence))
 	}
 	size := b.bytes
 	if o.partition.topic.recompresses {
@@ -159,31 +158,42 @@ func describeWrite(o *part[write], appendTime bool) {
 		size, ask = size+markerBytes, ask.text("transactional_id", producerEpoch{b.producer, b.epoch}.String())
 	}
 	o.ask, o.wire = ask, appendKeys(appendAges(make(fields, 0, 64).number("bytes", size), &o.detail), b)
+	if appendTime || b.records[0].timestamp < 0 {
+		o.wire = o.wire.flag("undated")
+	}
 }
 
 // appendKeys adds the keys and the tombstones of a write. Any topic needs them, because it may be compacted later.
 func appendKeys(f fields, b *batches) fields {
-	const keyDigits = 16
 	if !b.keyed {
 		return f
 	}
 	var tombstones []byte
-	f = append(slices.Grow(f, (keyDigits+3)*len(b.records)).key("keys"), '[')
+	f = f.keys("keys", b.records)
 	for i, r := range b.records {
+		if r.tombstone {
+			tombstones = append(strconv.AppendInt(tombstones, int64(i), 10), ',')
+		}
+	}
+	if tombstones != nil {
+		f = append(append(f.key("tombstones"), '['), tombstones...)
+		f[len(f)-1] = ']'
+	}
+	return f
+}
+
+// keys adds the digest of the key of each of some records, or "".
+func (f fields) keys(name string, records []record) fields {
+	const keyDigits = 16
+	f = append(slices.Grow(f, (keyDigits+3)*len(records)).key(name), '[')
+	for _, r := range records {
 		f = append(f, '"')
 		if r.key != 0 {
 			f = appendHex(f, r.key, keyDigits)
 		}
 		f = append(f, `",`...)
-		if r.tombstone {
-			tombstones = append(strconv.AppendInt(tombstones, int64(i), 10), ',')
-		}
 	}
 	f[len(f)-1] = ']'
-	if tombstones != nil {
-		f = append(append(f.key("tombstones"), '['), tombstones...)
-		f[len(f)-1] = ']'
-	}
 	return f
 }
 

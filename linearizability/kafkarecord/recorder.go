@@ -20,6 +20,7 @@
 //	unacknowledged.go  finds the writes with acks=0
 //	aborted.go     the records that a client skips under read_committed
 //	stalled.go     the empty fetches for which the protocol has no reason
+//	otherwriters.go  what tells the records of a client outside the recording from those that a broker invents
 //	share.go       the reads of share groups
 //	members.go     the members of groups
 //	settings.go    the settings of a topic, and its limits over time

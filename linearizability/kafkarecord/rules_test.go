@@ -174,13 +174,25 @@ func TestNewTopicConfirmsNoWriteOfTheOldOne(t *testing.T) {
 	s.end().requirePass(t, "holes")
 }
 
+// passesUnlessChanged plays a script in which the broker may return an unknown record in place of a write without a reply.
+// Another writer could have sent that, so it only prevents a pass.
+func passesUnlessChanged(t *testing.T, play func(s *script, broken bool)) outcome {
+	correct, broken := newScript(t, 1), newScript(t, 1)
+	play(correct, false)
+	play(broken, true)
+	broken.end().requireUndecided(t, "a write without a reply is missing")
+	o := correct.end()
+	o.requirePass(t, "holes")
+	return o
+}
+
 func TestWritesWithoutAcknowledgementMayBeLostButNotInvented(t *testing.T) {
-	o := bothWays(t, 1, func(s *script, broken bool) {
+	o := passesUnlessChanged(t, func(s *script, broken bool) {
 		for i, letter := range []string{"a", "b", "c", "d", "e", "f"} {
 			s.a.write(0, int64(i), letter)
 		}
 		s.a.read(0, holding(2, batchAt(0, "a"), batchAt(1, either(broken, "b", "x"))))
-	}, "holes")
+	})
 	require.True(t, o.omits("acks=0: 4 were not found"), o)
 }
 
@@ -220,13 +232,13 @@ func TestEqualWritesWithoutAcknowledgementAreFound(t *testing.T) {
 }
 
 func TestWriteWithoutAcknowledgementMayBeReadOutOfOrder(t *testing.T) {
-	bothWays(t, 1, func(s *script, broken bool) {
+	passesUnlessChanged(t, func(s *script, broken bool) {
 		s.a.write(-1, 0, "a")
 		s.a.read(0, holding(1, batchAt(0, "a")))
 		s.a.write(0, 1, "b")
 		s.a.write(0, 2, "c")
 		s.a.read(2, holding(3, batchAt(2, either(broken, "c", "x"))))
-	}, "holes")
+	})
 }
 
 func TestRetryIsStoredOnce(t *testing.T) {

@@ -3,6 +3,7 @@ package kafkarecord
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -182,7 +183,9 @@ func (c *connection) completeDeletion(o *part[deletion], reply *kmsg.DeleteTopic
 		t.deletedAt, t.goneAt, t.exists = now, now, false
 		for _, p := range t.partitions {
 			p.unacknowledged.previous, p.sentToDeleted = p.unacknowledged.next, o.detail.answered[p]
+			p.deletedEnd = max(p.end, p.earlier)
 		}
+		t.goneMillis = time.Now().Add(-time.Duration(now-o.call) * time.Microsecond).UnixMilli()
 		c.beginLife(t, now)
 		// A request may create the topic again, with the broker's defaults. Until then, a broker may serve the old one.
 		t.bornAt, t.describedAt, t.alteredAt = now, 0, 0

@@ -58,7 +58,7 @@ func (r *Rules) HasGaps() bool { return r.Holes || r.Compacts() }
 func (r Rules) ImpliedBy(ops []operation.Op) Rules {
 	for i := 0; i < len(ops) && r.Kind == Log; i++ {
 		o := &ops[i]
-		r.OtherWriters = r.OtherWriters || o.ReadsOutside()
+		r.OtherWriters = r.OtherWriters || o.ReadsOutside() || o.Ask.Wire != nil && o.Ask.Wire.UnreadOutside
 		r.Holes = r.Holes || r.OtherWriters || o.Ask.Transaction != "" && o.F != operation.StoreBookmark && !o.Wire().Unmarked
 		if w := o.Ask.Wire; w != nil && w.Compaction != nil && !r.Compacts() {
 			r.Limits.PerSubject, r.Limits.StatedCompaction = 1, true

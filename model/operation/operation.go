@@ -194,6 +194,8 @@ type Record struct {
 	Timestamp *op.Timestamp
 	// Outside marks a message that a client outside the history has appended while it was recorded.
 	Outside bool
+	// Invented marks one that was stored meanwhile, and that neither such a client nor an append to its partition explains.
+	Invented bool
 }
 
 // ReadsOutside reports whether a poll has returned a message with Record.Outside.

@@ -27,6 +27,14 @@ type Wire struct {
 	Fences bool
 	// Unmarked marks an end in a partition of which the transaction has only stored bookmarks. That log gets no marker.
 	Unmarked bool
+	// Undated marks an append whose payloads lack a timestamp, so that another client may well send the same.
+	Undated bool
+	// Renewed marks a poll whose messages were all stored after the last deletion of the topic.
+	Renewed bool
+	// Producers says who has written the messages of a poll, by offset. Those before the first run have NoProducer.
+	Producers []ProducerRun
+	// ReadKeys holds, like Keys, the subject of each message of a poll. It is nil unless the topic is compacted.
+	ReadKeys []string
 
 	// The reader of a history derives the remaining fields from the limits of the topic.
 
@@ -37,7 +45,15 @@ type Wire struct {
 	Expires []int64
 	// Compaction is nil unless the topic is compacted at some time from the call on.
 	Compaction *Compaction
+	// UnreadOutside says that those limits may have removed the messages of another writer before any read.
+	UnreadOutside bool
 }
+
+// NoProducer stands for the session of a message that was sent without one.
+const NoProducer = -1
+
+// ProducerRun holds the session that the broker has stored with the messages from an offset on.
+type ProducerRun struct{ From, Session int64 }
 
 // Compaction says when a topic's cleaner may act, relative to the call of a request.
 type Compaction struct {

@@ -1,13 +1,17 @@
 package fields
 
 import (
+	"cmp"
 	"slices"
 
 	"purgelab/linearizability/internal/form"
 	"purgelab/model/operation"
 )
 
-var wireFields = [...]string{"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms", "keys", "tombstones", "replica", "stable", "fences", "unmarked"}
+var wireFields = [...]string{
+	"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms", "keys", "tombstones", "replica", "stable", "fences", "unmarked",
+	"undated", "renewed", "producers", "read_keys",
+}
 
 // wire decodes the field on_wire. It refuses unknown members, because ignoring one could change the verdict.
 func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
@@ -29,6 +33,12 @@ func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
 			err = Truth(x, &w.Fences)
 		case name == "unmarked":
 			err = Truth(x, &w.Unmarked)
+		case name == "undated":
+			err = Truth(x, &w.Undated)
+		case name == "renewed":
+			err = Truth(x, &w.Renewed)
+		case name == "producers":
+			err = List(x, &w.Producers, producerRun)
 		case name == "held":
 			err = NotNegative(x, &w.Held)
 		case name == "acknowledged":
@@ -37,6 +47,8 @@ func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
 			err = Unsigned(x, &w.Replica)
 		case name == "keys":
 			err = List(x, &w.Keys, func(key *form.Value, to *string) error { return shared(d, key, to) })
+		case name == "read_keys":
+			err = List(x, &w.ReadKeys, func(key *form.Value, to *string) error { return shared(d, key, to) })
 		case name == "tombstones":
 			err = List(x, &w.Tombstones, Unsigned)
 			slices.Sort(w.Tombstones)
@@ -57,6 +69,13 @@ func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
 		}
 	}
 	return nil
+}
+
+func producerRun(v *form.Value, to *operation.ProducerRun) error {
+	if v.Kind != form.Seq || len(v.Items) != 2 {
+		return v.Errorf("expected a list of an offset and a session, got %s", v)
+	}
+	return cmp.Or(Signed(&v.Items[0], &to.From), Signed(&v.Items[1], &to.Session))
 }
 
 // NotNegative reads a whole number of 0 or more.

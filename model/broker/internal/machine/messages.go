@@ -147,6 +147,9 @@ func (p *History) indexMessages() {
 		case o.F == operation.Poll && request.Granted(o):
 			p.MessagesOf[i] = p.newList(len(o.Answer.Records))
 			for k, r := range o.Answer.Records {
+				if r.Invented && byPayload[r.Payload] == nil {
+					p.Report(broker.Invented, i, By(), "%s was read, but no operation appended it here, and no other writer can have", lookUp(r.Payload, i))
+				}
 				if r.Outside {
 					p.MessagesOf[i][k] = outside[placeOf(r)]
 				} else {
