@@ -66,7 +66,7 @@ type topicChanges struct {
 	deleted []int64
 }
 
-// markOutsideRecords sets Outside and Invented in the records of a recording. If it cannot tell who has written one, it
+// markOutsideRecords sets Outside and Invented in the polls of a recording. If it cannot tell who has written one, it
 // gives the broker the benefit of the doubt, and adds an omission that prevents a pass.
 func (r *Reader) markOutsideRecords(ops []operation.Op) {
 	if r.declared == nil || !r.declared.Recorded {
@@ -186,12 +186,43 @@ func (l *recordedLog) mark(outside map[storedRecord]bool, deleted []int64) {
 		}
 	}
 	for _, o := range l.ops {
+		var others, invented []int64
 		for r, s := range storedRecords(o) {
 			read, isStray := l.strays[s]
-			r.Invented = isStray && !outside[s] && !sent[r.Payload]
+			survives := slices.ContainsFunc(deleted, func(at int64) bool { return read < at && at < o.Call })
+			switch {
+			case outside[s] && !survives:
+				others = append(others, s.offset)
+			case isStray && !outside[s] && !sent[r.Payload]:
+				invented = append(invented, s.offset)
+			}
 			if outside[s] {
-				r.Outside = !slices.ContainsFunc(deleted, func(at int64) bool { return read < at && at < o.Call })
 				r.Payload = op.Payload(fmt.Sprint(s.name, history.PlaceSeparator, s.offset))
+			}
+		}
+		if others != nil || invented != nil {
+			slices.Sort(others)
+			slices.Sort(invented)
+			w := ownWire(o)
+			w.Outside, w.Invented = others, invented
+		}
+	}
+}
+
+// ownWire gives an operation a Wire that it shares with no other.
+func ownWire(o *operation.Op) *operation.Wire {
+	o.Ask.Wire = new(o.Wire())
+	return o.Ask.Wire
+}
+
+// applyOrigins copies Outside and Invented from the Wire of each poll to its records.
+func applyOrigins(ops []operation.Op) {
+	for i := range ops {
+		w, records := ops[i].Ask.Wire, ops[i].Answer.Records
+		for k := 0; k < len(records) && w != nil && (w.Outside != nil || w.Invented != nil); k++ {
+			if r := &records[k]; r.At != nil {
+				_, r.Outside = slices.BinarySearch(w.Outside, r.At.Offset)
+				_, r.Invented = slices.BinarySearch(w.Invented, r.At.Offset)
 			}
 		}
 	}
@@ -226,8 +257,7 @@ func (l *recordedLog) mayHaveLostUnread() bool {
 
 func (l *recordedLog) markUnread() {
 	for _, o := range l.ops {
-		o.Ask.Wire = new(o.Wire()) // operations may share it
-		o.Ask.Wire.UnreadOutside = true
+		ownWire(o).UnreadOutside = true
 	}
 }
 

@@ -181,6 +181,7 @@ func (r *Reader) Finish() (*Recording, error) {
 	operation.LinkTransactions(out.Ops)
 	r.upgradeOldRecording(out.Ops)
 	r.markOutsideRecords(out.Ops)
+	applyOrigins(out.Ops)
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
 	out.Availability, out.Readings, out.Restrictions = r.availability(), r.notes.readings(), r.restrictions
 	out.Ambiguities, out.KafkaNames, out.RecordKeys = r.ambiguities, r.kafkaNames, r.notes.recordKeys

@@ -49,6 +49,12 @@ const DefaultDeletionDelay = "30s"
 //	producers     on a poll, pairs of an offset and the session that the broker has stored with the messages from there
 //	              on, such as [[4,65536],[9,-1]]. The session -1 is none, as before the first pair.
 //	read_keys     the key of each message of a poll, or "", if the topic is compacted
+//
+// An excerpt of a recording lacks the evidence of other writers, so it states what the whole recording has shown:
+//
+//	outside         the offsets of the messages of a poll that another writer has appended
+//	invented        the offsets of those that neither an append nor another writer explains
+//	unread_outside  true if a limit may have removed the messages of another writer before any read
 const (
 	AllowEvent    = "topic-allow"
 	LimitsEvent   = "topic-limits"

@@ -35,6 +35,11 @@ type Wire struct {
 	Producers []ProducerRun
 	// ReadKeys holds, like Keys, the subject of each message of a poll. It is nil unless the topic is compacted.
 	ReadKeys []string
+	// Outside and Invented hold, in order, the offsets of the messages of a poll that have those marks of Record.
+	// UnreadOutside says that a limit may have removed the messages of another writer before any read. The reader of a
+	// whole recording derives all three, and an excerpt states them.
+	Outside, Invented []int64
+	UnreadOutside     bool
 
 	// The reader of a history derives the remaining fields from the limits of the topic.
 
@@ -45,8 +50,6 @@ type Wire struct {
 	Expires []int64
 	// Compaction is nil unless the topic is compacted at some time from the call on.
 	Compaction *Compaction
-	// UnreadOutside says that those limits may have removed the messages of another writer before any read.
-	UnreadOutside bool
 }
 
 // NoProducer stands for the session of a message that was sent without one.

@@ -10,7 +10,7 @@ import (
 
 var wireFields = [...]string{
 	"connection", "unreplicated", "held", "acknowledged", "bytes", "age_ms", "keys", "tombstones", "replica", "stable", "fences", "unmarked",
-	"undated", "renewed", "producers", "read_keys",
+	"undated", "renewed", "producers", "read_keys", "outside", "invented", "unread_outside",
 }
 
 // wire decodes the field on_wire. It refuses unknown members, because ignoring one could change the verdict.
@@ -39,6 +39,14 @@ func (d *Decoder) wire(v *form.Value, w *operation.Wire) error {
 			err = Truth(x, &w.Renewed)
 		case name == "producers":
 			err = List(x, &w.Producers, producerRun)
+		case name == "outside":
+			err = List(x, &w.Outside, Signed)
+			slices.Sort(w.Outside)
+		case name == "invented":
+			err = List(x, &w.Invented, Signed)
+			slices.Sort(w.Invented)
+		case name == "unread_outside":
+			err = Truth(x, &w.UnreadOutside)
 		case name == "held":
 			err = NotNegative(x, &w.Held)
 		case name == "acknowledged":

@@ -186,6 +186,9 @@ func (v *object) wire(w *operation.Wire) {
 	numbers(&members, "age_ms", w.AgesMillis)
 	texts(&members, "keys", w.Keys)
 	numbers(&members, "tombstones", w.Tombstones)
+	numbers(&members, "outside", w.Outside)
+	numbers(&members, "invented", w.Invented)
+	members.flag("unread_outside", w.UnreadOutside)
 	v.b = members.end()
 	if members.empty {
 		*v = without

@@ -102,3 +102,32 @@ func TestMinimizedHistoryKeepsLimitsAndEnds(t *testing.T) {
 		require.Contains(t, report.Total.Reason, class)
 	}
 }
+
+// Only the whole recording shows that the session 7 is a recorded client's, and that the session 8 is another writer's.
+func TestMinimizedRecordingKeepsWhoHasWritten(t *testing.T) {
+	const events = `{"process":"nemesis","type":"info","f":"contract","value":{"semantics":"kafka","time_unit":"ms","recorded":true},"time":0}
+{"process":0,"type":"invoke","f":"Produce","topic":"u","value":{"payloads":["a"],"session":7,"sequence":0},"time":10}
+{"process":0,"type":"ok","f":"Produce","topic":"u","value":{"position":0},"time":11}
+{"process":1,"type":"invoke","f":"Fetch","topic":"t","value":{"at":0},"time":12}
+{"process":1,"type":"ok","f":"Fetch","topic":"t","value":{"records":[],"end":0},"time":13}
+{"process":1,"type":"invoke","f":"Fetch","topic":"t","value":{"at":0,"on_wire":{"producers":[[0,%d]]}},"time":14}
+{"process":1,"type":"ok","f":"Fetch","topic":"t","value":{"records":[{"p":"x","at":0}]},"time":15}
+{"process":1,"type":"invoke","f":"Fetch","topic":"t","value":{"at":0,"on_wire":{"producers":[[0,8]]}},"time":16}
+{"process":1,"type":"ok","f":"Fetch","topic":"t","value":{"records":[{"p":"y","at":0}]},"time":17}
+`
+	for session, want := range map[int][2]string{7: {`"invented":[0]`, "no other writer can have"}, 8: {`"outside":[0]`, "holds both"}} {
+		h, err := contract.LoadStream("history", strings.NewReader(fmt.Sprintf(events, session)))
+		require.NoError(t, err)
+		c, err := contract.Declared(h.Declared)
+		require.NoError(t, err)
+		recorded, write := Of(&c, h)
+		small, err := History(t.Context(), recorded, HistoryOptions{Jobs: 1})
+		require.NoError(t, err)
+		var minimized bytes.Buffer
+		require.NoError(t, write(&minimized, small))
+		require.Contains(t, minimized.String(), want[0])
+		report, err := contract.Check(t.Context(), &minimized, "kafka")
+		require.NoError(t, err)
+		require.Contains(t, report.Total.Reason, want[1])
+	}
+}
