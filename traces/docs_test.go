@@ -93,15 +93,24 @@ func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 				if r.fields(j.level) == nil {
 					continue
 				}
-				module := j.root
-				if module == "TraceAdvanceGroup" { // it inherits all its steps
-					module = "TraceOrderedGroup"
-				}
-				text, err := os.ReadFile("../spec/trace/" + module + ".tla")
-				require.NoError(t, err)
 				takes := regexp.MustCompile(`IsEvent\("` + action + `"\)|"` + action + `".*\} : IsEvent\(a\)`)
-				require.True(t, takes.Match(text), "%s takes no %s", j.root, action)
+				require.True(t, takes.MatchString(moduleText(t, j.root)), "%s takes no %s", j.root, action)
 			}
 		}
 	}
+}
+
+var extends = regexp.MustCompile(`(?m)^EXTENDS (.*)$`)
+
+// moduleText returns a trace module, followed by the parts of TraceOrderedGroup that it extends.
+func moduleText(t *testing.T, name string) string {
+	file, err := os.ReadFile("../spec/trace/" + name + ".tla")
+	require.NoError(t, err)
+	text := string(file)
+	for base := range strings.SplitSeq(extends.FindStringSubmatch(text)[1], ", ") {
+		if strings.HasPrefix(base, ordered.group.root) {
+			text += "\n" + moduleText(t, base)
+		}
+	}
+	return text
 }
