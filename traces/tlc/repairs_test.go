@@ -44,3 +44,30 @@ func TestRepairedLivenessCheck(t *testing.T) {
 	sample := Options{Simulate: 5, Depth: 10, Seed: 1}
 	check(shared, sample, Fail, 2, 2, parks)
 }
+
+// Without launcher/Repairs.java, TLC 2.18 reports none of these violations.
+func TestRepairedLazyValues(t *testing.T) {
+	suite.Integration(t)
+	own, dir := tool(t), t.TempDir()
+	shared, release := own.Shared()
+	defer release()
+	module, err := os.ReadFile("testdata/Lazy.tla")
+	require.NoError(t, err)
+	write(t, filepath.Join(dir, "Lazy.tla"), string(module), 0o666)
+	for cfg, want := range map[string]Verdict{
+		"INIT GuardInit NEXT Stay INVARIANT NeverFinishes":                 Fail,
+		"INIT Init NEXT Guard INVARIANT NeverFinishes":                     Fail,
+		"INIT Init NEXT DeepGuard INVARIANT NeverFinishes":                 Fail,
+		"INIT Init NEXT HeadGuard INVARIANT NeverFinishes":                 Fail,
+		"INIT Init NEXT Derives INVARIANT NeverFinishes":                   Fail,
+		"INIT Init NEXT Unpurged INVARIANT NeverFinishes":                  Pass,
+		"INIT Init NEXT Stay INVARIANT NeverEnabled":                       Fail,
+		"SPECIFICATION Idles PROPERTY KeptOrEnds":                          Fail,
+		"INIT ManyInit NEXT ManyNext VIEW ManyView INVARIANT NeverReturns": Fail,
+	} {
+		write(t, filepath.Join(dir, "Lazy.cfg"), cfg+" CHECK_DEADLOCK FALSE", 0o666)
+		res, err := Run(t.Context(), shared, Options{Dir: dir, Module: "Lazy.tla", Config: "Lazy.cfg", Short: true})
+		require.NoError(t, err)
+		assert.Equal(t, want, res.Verdict, "%s: %s", cfg, res.Reason)
+	}
+}
