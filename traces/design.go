@@ -123,9 +123,10 @@ func (d *design) job(p Piece, h Header, a *partitionLog) *job {
 		j.module = &d.local
 		j.stores = slices.DeleteFunc(slices.Clone(h.Stores), func(r int) bool { return r != p.Replica })
 	} else {
+		j.unrecorded = len(h.Unrecorded)
 		j.sessions, j.requests, j.lineage = h.Sessions, a.requests(h.Version >= RequestVersion), a.lineage()
 	}
-	j.steps = buildSteps(d, p, a, j.hasVariant(inPlace))
+	j.steps = buildSteps(d, p, h, a)
 	j.log = j.module.log(p, a)
 	if j.module.starts != nil {
 		j.starts = j.module.starts(p, restarted)

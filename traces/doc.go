@@ -70,6 +70,6 @@
 // Under reset-record, a snapshot also depends on the sender's generation and floor (the last op
 // that its purge removed): the snapshot must be the result of the ops above that floor, as reported
 // in that generation. The journal is overwritten only after a leader change. The group omits replay
-// after a boot, and treats purge intents as committed from the start, because traces omit the
-// metadata plane.
+// after a boot. In a trace without the event RequestPurge, which is one before RequestVersion, purge
+// intents count as committed from the start.
 package traces

@@ -108,6 +108,10 @@ func (s *step) actionText(j *traceModule) string {
 			if s.Key != "" {
 				parts = append(parts, "key "+s.Key)
 			}
+		case f == "s":
+			if s.Request.Session != 0 {
+				parts = append(parts, fmt.Sprintf("session %d", s.Request.Session))
+			}
 		case f == "does":
 			parts = append(parts, "does "+s.does)
 		default:

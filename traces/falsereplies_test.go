@@ -42,12 +42,7 @@ var untracedWrites = map[string]string{
 	operation.EndTransaction: "No design has transactions",
 }
 
-const (
-	planeOmitted    = "Traces omit consensus messages, the metadata plane"
-	answerUntied    = "The `Answer` to a poll names no op"
-	registerUnheard = "The reply to a registration is not recorded"
-	purgeWithoutOp  = "a purge that leaves neither a step nor a reply is not noticed"
-)
+const planeOmitted = "Traces omit consensus messages, the metadata plane"
 
 const (
 	plain   = "plain"
@@ -66,19 +61,10 @@ const (
 	wrong             = "wrong-" // and the name of a field
 )
 
-// allowedCells has the cells that are accepted, as patterns, with the words of docs/traces.md that allow them.
-var allowedCells = []struct{ pattern, words string }{
-	{"*/poll/*/" + wrong + "*", answerUntied},
-	{"*/poll/*/" + replyEarly, answerUntied},
-	{"*/poll/" + plain + "/" + refusedWithEffect, answerUntied},
-	{"*/poll/" + retried + "/" + refusedWithEffect, answerUntied},
-	{"*/register/*/" + refusedWithEffect, registerUnheard},
-	{"*/register/*/" + replyEarly, registerUnheard},
-	{"reset-record/purge/" + noReply + "/" + withoutEffect, purgeWithoutOp},
-	{"reset-record/purge/" + noReply + "/" + refusedWithEffect, planeOmitted},
-	{"reset-record/purge/*/" + replyUnsynced, planeOmitted},
-	{"reset-record/purge/*/" + effectEarly, planeOmitted},
-}
+// legalCell is the only cell that is accepted, because nothing in it is false: the metadata plane has committed a purge,
+// no client has had a reply, and no replica has begun it yet. Every correct purge passes through that state, between
+// the actions RequestPurge and PurgeLocally of ResetRecordGroup. In the other designs the purge is an op, which a replica skips.
+const legalCell = "reset-record/purge/" + noReply + "/" + withoutEffect
 
 // wrongValues changes each value that a reply may have. A function reports whether reply e has that value.
 var wrongValues = map[string]func(e *observe.Event) bool{
@@ -97,7 +83,11 @@ var wrongValues = map[string]func(e *observe.Event) bool{
 	},
 	"gen": func(e *observe.Event) bool {
 		e.Generation++
-		return e.Kind == "append" || e.Kind == "purge"
+		return e.Kind == "append" || e.Kind == "purge" || e.Kind == "poll"
+	},
+	"session": func(e *observe.Event) bool {
+		e.Request.Session = mockSession
+		return e.Kind == "register"
 	},
 }
 
@@ -166,28 +156,39 @@ func (c cell) play(falsify bool) *mockBroker {
 	case c.falsity == overtaken:
 		b.run(numbered(mockSession, q.Request.Sequence+1, 1))
 		takesEffect, refused = falsify, !falsify
-	case c.falsity == refusedWithEffect && c.situation == noReply && c.write != operation.Register:
+	case c.falsity == refusedWithEffect && c.situation == noReply && c.write == operation.Register:
+		b.run(numbered(mockSession, 1, 1)) // a second registration would make the session forget this
+		q, takesEffect = registration(mockSession), falsify
+	case c.falsity == refusedWithEffect && c.situation == noReply:
 		q, takesEffect = doomed(q), falsify
 	}
-	reply := b.acknowledgement(q)
-	if refused {
-		reply = refusal(q)
+	replyTo := func(q observe.Event) observe.Event {
+		reply := b.acknowledgement(q)
+		if refused {
+			reply = refusal
+		}
+		if field, ok := strings.CutPrefix(c.falsity, wrong); ok && falsify {
+			wrongValues[field](&reply)
+		}
+		return reply
 	}
-	if field, ok := strings.CutPrefix(c.falsity, wrong); ok && falsify {
-		wrongValues[field](&reply)
-	}
+	reply := replyTo(q)
 	if lies(replyEarly) {
-		b.send(c.nextOp(b, q), q, reply)
+		b.send(c.nextOp(b, q), reply)
 	}
 	n := b.commit(q)
 	committed := len(b.events) - 1
 	b.apply(n, q, takesEffect)
-	if lies(effectEarly) && n != 0 {
+	if lies(effectEarly) {
 		commit := b.events[committed]
 		b.events = append(slices.Delete(b.events, committed, committed+1), commit)
 	}
 	if lies(replyUnsynced) && n != 0 { // by the follower
 		b.events = slices.Delete(b.events, committed-1, committed)
+	}
+	if lies(replyUnsynced) && n == 0 { // the reset record makes such a purge durable
+		record := slices.IndexFunc(b.events, func(e observe.Event) bool { return e.Action == ResetRecord })
+		b.events = slices.Insert(b.events, record, observe.Event{Replica: 1, Action: Reply, Kind: reply.Kind, Generation: reply.Generation})
 	}
 	if lies(twice) && (c.situation != retried || c.write == operation.Register) {
 		b.apply(n, q, true)
@@ -195,10 +196,13 @@ func (c cell) play(falsify bool) *mockBroker {
 	if c.situation == retried {
 		n = c.retry(b, n, &q, lies(twice))
 	}
+	if c.write == operation.Register { // a retry opens another session
+		reply = replyTo(q)
+	}
 	if c.situation == noReply {
 		b.loseReply(n, q)
 	} else {
-		b.send(n, q, reply)
+		b.send(n, reply)
 	}
 	if c.write == operation.Register { // only the session's next request shows the effect
 		b.settle(numbered(q.Request.Session, 1, 1), takesEffect)
@@ -261,19 +265,18 @@ func TestFalseReplies(t *testing.T) {
 	report := func(c cell, falsify bool, version int) Report {
 		return reports[string(c.play(falsify).text(t, Header{Version: version}))]
 	}
-	cells, allowed := falseReplyCells(t), map[string]int{}
+	cells := falseReplyCells(t)
+	require.True(t, slices.ContainsFunc(cells, func(c cell) bool { return c.String() == legalCell }))
 	for _, c := range cells {
+		require.NotEqual(t, c.play(false).events, c.play(true).events, "%s falsifies nothing", c)
 		for _, version := range []int{ReplyVersion, RequestVersion} {
 			if twin := report(c, false, version); twin.Verdict != tlc.Pass {
 				t.Errorf("%s: the twin of version %d is not accepted: %s", c, version, reasons(twin))
 			}
 		}
 		want := tlc.Fail
-		for _, a := range allowedCells {
-			if matches, _ := path.Match(a.pattern, c.String()); matches {
-				want = tlc.Pass
-				allowed[a.pattern]++
-			}
+		if c.String() == legalCell {
+			want = tlc.Pass
 		}
 		r := report(c, true, RequestVersion)
 		if r.Verdict != want {
@@ -282,7 +285,6 @@ func TestFalseReplies(t *testing.T) {
 		t.Logf("%s: %s %s", c, r.Verdict, reasons(r))
 		saveCell(t, c)
 	}
-	require.Len(t, allowed, len(allowedCells), "a pattern matches no cell")
 }
 
 func reasons(r Report) string {
@@ -300,11 +302,8 @@ func saveCell(t *testing.T, c cell) {
 	}
 }
 
-func TestManualAdmitsWhatTheMatrixAllows(t *testing.T) {
+func TestManualAdmitsWhatTheMatrixOmits(t *testing.T) {
 	page := manualPage(t, "traces.md")
-	for _, a := range allowedCells {
-		require.Contains(t, page, a.words, a.pattern)
-	}
 	for write, words := range untracedWrites {
 		require.Contains(t, page, words, write)
 	}

@@ -15,11 +15,11 @@ import (
 // incarnation adds to the log.
 const Propose observe.Action = behaviours.Propose
 
-// RequestPurge is the TLA+ action in which the metadata plane commits a purge request. Traces do not
-// record it, but in the design reset-record a replica may purge only after it. The validator
-// therefore inserts one RequestPurge at the start of a replica group's trace. That step requests the
+// RequestPurge is the TLA+ action in which the metadata plane commits a purge request. In the design
+// reset-record a replica may purge only after it. A trace before RequestVersion does not record it, so the
+// validator inserts one RequestPurge at the start of a replica group's trace. That step requests the
 // highest generation in the trace, which permits all of the trace's purges.
-const RequestPurge observe.Action = behaviours.RequestPurge
+const RequestPurge observe.Action = observe.RequestPurge
 
 // groupPurgeBegin lists the fields that the group level reads of a PurgeBegin. Only the variant
 // in-place has that step there, so the design's rules do not list it.
@@ -34,7 +34,7 @@ type groupState struct {
 
 func (b *builder) addGroupEvents() {
 	b.group.leader = 1
-	if b.design.resets {
+	if b.design.resets && b.header.Version < RequestVersion {
 		b.inferRequestPurge()
 	}
 	for _, l := range b.piece.Lines {
@@ -93,6 +93,10 @@ func (b *builder) addGroup(r *replicaState, l Line) {
 		}
 		if l.Action != MaterializeFails {
 			r.applied = l.Op
+		}
+	case Reply:
+		if l.Kind == observe.Register {
+			s.session = log.names.of(bySession, l.Request.Session)
 		}
 	case BecomeLeader:
 		b.group.leader = l.Replica

@@ -2,6 +2,7 @@ package traces
 
 import (
 	"fmt"
+	"slices"
 
 	"purgelab/impl/observe"
 )
@@ -12,12 +13,12 @@ var (
 	skipRule        = Rule{Action: observe.Skip, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: skipStep"}
 )
 
-// firstVersion returns the version of the format that has introduced action a.
-func firstVersion(a observe.Action) int {
-	switch a {
-	case observe.JournalSync, observe.Skip:
+// firstVersion returns the version of the format that has introduced events such as e.
+func firstVersion(e observe.Event) int {
+	switch a := e.Action; {
+	case a == observe.JournalSync, a == observe.Skip, a == RequestPurge, a == Reply && slices.Contains(newerReplies, e.Kind):
 		return RequestVersion
-	case Reply, NoReply:
+	case concernsReply(a):
 		return ReplyVersion
 	}
 	return Version

@@ -1,6 +1,7 @@
 package traces
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
@@ -73,5 +74,40 @@ func TestJournalsAreChecked(t *testing.T) {
 			require.Equal(t, tlc.Fail, r.Verdict, "case %d: %s", i, reasons(r))
 			require.Contains(t, reasons(r), want, "case %d", i)
 		}
+	}
+}
+
+// partialTraces have only the events of replica 1, and so only its fsyncs. The first lists no replica as unrecorded.
+var partialTraces = NewTraceSet(func(t *testing.T) (list []*Trace) {
+	for _, d := range designs {
+		for _, unrecorded := range [][]int{nil, {2, 3}} {
+			b := newMockBroker(d)
+			b.events = slices.DeleteFunc(b.events, func(e observe.Event) bool { return e.Replica != 1 })
+			list = append(list, b.trace(t, d.name, Header{Version: RequestVersion, Unrecorded: unrecorded}))
+		}
+	}
+	return list
+})
+
+func TestFsyncsOfUnrecordedReplicasAreTrusted(t *testing.T) {
+	for i, r := range partialTraces.Reports(t) {
+		if i%2 == 0 {
+			require.Contains(t, reasons(r), "only 1 have reported a JournalSync", r.Trace)
+			continue
+		}
+		require.Equal(t, tlc.Pass, r.Verdict, "%s: %s", r.Trace, reasons(r))
+		require.Equal(t, []int{2, 3}, r.Unrecorded)
+	}
+}
+
+func TestMalformedUnrecordedReplicas(t *testing.T) {
+	for want, h := range map[string]Header{
+		"needs version 4":        {Version: ReplyVersion, Unrecorded: []int{3}},
+		"between 1 and 3":        {Version: RequestVersion, Unrecorded: []int{4}},
+		"in ascending order":     {Version: RequestVersion, Unrecorded: []int{3, 3}},
+		"replica 2 has an event": {Version: RequestVersion, Unrecorded: []int{2}},
+	} {
+		_, err := Read(bytes.NewReader(newMockBroker(&advance).text(t, h)), "x")
+		require.ErrorContains(t, err, want)
 	}
 }

@@ -35,6 +35,7 @@ type incarnationLog struct {
 	// effects holds the first Materialize, PurgeComplete or PurgeDuplicate of each op. A
 	// PurgeComplete takes precedence over a PurgeDuplicate.
 	effects map[op.Number]observe.Event
+	names   numbering // of the sessions and producers in its requests and replies
 }
 
 // logOf reconstructs the log of a partition.

@@ -17,6 +17,7 @@ type mockBroker struct {
 	events     []observe.Event
 	applied    op.Number
 	generation op.Generation
+	intent     op.Generation // under reset-record
 	start, end op.Offset
 	bookmark   op.Offset // of mockKey
 }
@@ -74,9 +75,13 @@ func (b *mockBroker) emitAt(replica int, e observe.Event) {
 	b.events = append(b.events, e)
 }
 
-// commit returns the op of request q, or 0 for a purge that needs none.
+// commit returns the op of request q, or 0 for a purge that needs only an intent.
 func (b *mockBroker) commit(q observe.Event) op.Number {
 	if b.design.resets && q.Kind == "purge" {
+		if q.Generation > b.intent && !q.Request.Expected.Set { // the design refuses a condition
+			b.intent = q.Generation
+			b.emit(observe.Event{Action: RequestPurge, Generation: q.Generation})
+		}
 		return 0
 	}
 	q.Action, q.Op, q.Term = Commit, b.applied+1, 1
@@ -156,7 +161,9 @@ func (b *mockBroker) acknowledgement(q observe.Event) observe.Event {
 	e.Action = Reply
 	switch {
 	case q.Request.Does == observe.Poll:
-		return observe.Event{Action: Answer, Kind: "poll", Key: e.Key, Offset: b.bookmark + 1, Count: int(q.Request.Max)}
+		return observe.Event{Action: Reply, Kind: observe.Poll, Offset: b.bookmark + 1, Count: int(q.Request.Max)}
+	case q.Request.Does == observe.Register:
+		e.Kind, e.Request.Session = observe.Register, q.Request.Session
 	case q.Kind == "purge":
 		e.Generation = q.Generation
 	case q.Kind == "store":
@@ -165,30 +172,20 @@ func (b *mockBroker) acknowledgement(q observe.Event) observe.Event {
 	return e
 }
 
-func refusal(q observe.Event) observe.Event {
-	if q.Request.Does == observe.Poll {
-		return observe.Event{Action: Answer, Kind: op.StaleSequence.String(), Offset: -1}
-	}
-	return observe.Event{Action: Reply, Kind: "other"}
-}
+var refusal = observe.Event{Action: Reply, Kind: "other"}
 
-// send sends the reply to request q, whose op is n.
-func (b *mockBroker) send(n op.Number, q, reply observe.Event) {
-	if reply.Action == Reply {
-		reply.Op = n
-	}
-	if q.Request.Does != observe.Register {
-		b.emit(reply)
-	}
+// send sends the reply to op n.
+func (b *mockBroker) send(n op.Number, reply observe.Event) {
+	reply.Op = n
+	b.emit(reply)
 }
 
 func (b *mockBroker) loseReply(n op.Number, q observe.Event) {
-	switch {
-	case n == 0:
-		b.emit(observe.Event{Action: NoReply, Generation: q.Generation})
-	case q.Kind != "other":
-		b.emit(observe.Event{Action: NoReply, Op: n})
+	e := observe.Event{Action: NoReply, Op: n}
+	if n == 0 {
+		e.Generation = q.Generation
 	}
+	b.emit(e)
 }
 
 // text returns the trace with the version and the session limit of h.

@@ -86,8 +86,8 @@ func policiesOf(batch []*job) []string {
 		for _, r := range j.stores {
 			stores = append(stores, strconv.Itoa(r))
 		}
-		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d, accepts |-> %s, sessions |-> %d]",
-			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent, tlaBool(j.accepts), j.sessions)
+		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d, accepts |-> %s, sessions |-> %d, unrecorded |-> %d]",
+			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent, tlaBool(j.accepts), j.sessions, j.unrecorded)
 	}
 	return out
 }
@@ -137,6 +137,8 @@ func (s *step) number(field string) int64 {
 		return int64(s.Generation)
 	case "q":
 		return int64(s.requested)
+	case "s":
+		return int64(s.session)
 	case "r":
 		return int64(s.Replica)
 	case "t":

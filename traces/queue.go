@@ -25,6 +25,7 @@ type job struct {
 	steps               []step
 	log                 [][]string // see traceModule.log
 	sessions            int        // see Header
+	unrecorded          int        // of a group: the number of replicas whose events the trace lacks
 	requests            [][]asked  // of a group, by incarnation
 	lineage             string     // of a group; see partitionLog.lineage
 	starts              string     // see traceModule.starts

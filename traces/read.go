@@ -163,10 +163,26 @@ func readHeader(in *strictjson.Lines, h *Header) error {
 		return fmt.Errorf("header: partitions %d: must be between 1 and %d", h.Partitions, maxPartitions)
 	case slices.ContainsFunc(h.Stores, func(r int) bool { return r < 1 || r > h.Replicas }):
 		return fmt.Errorf("header: stores %v: each must be a replica between 1 and %d", h.Stores, h.Replicas)
+	case len(h.Unrecorded) > 0 && h.Version < RequestVersion:
+		return fmt.Errorf("header: unrecorded needs version %d", RequestVersion)
+	case !ascendingUpTo(h.Unrecorded, h.Replicas):
+		return fmt.Errorf("header: unrecorded %v: must be replicas between 1 and %d, in ascending order", h.Unrecorded, h.Replicas)
 	case len(h.Stores) > 0 && h.Design == resetRecord.name:
 		return fmt.Errorf("header: stores: design %s has segment files only", h.Design)
 	}
 	return nil
+}
+
+// ascendingUpTo reports whether list has distinct numbers from 1 to limit, in ascending order.
+func ascendingUpTo(list []int, limit int) bool {
+	last := 0
+	for _, n := range list {
+		if n <= last || n > limit {
+			return false
+		}
+		last = n
+	}
+	return true
 }
 
 // eventFields records, for the JSON name of each event field, whether the field is a string.

@@ -121,6 +121,8 @@ func legal(r Rule, e observe.Event, i int) observe.Event {
 		switch name {
 		case "op":
 			out.Op = e.Op%1000000 + 1
+		case "gen":
+			out.Generation = e.Generation%9 + 1
 		case "term":
 			out.Term = small(e.Term)
 		case "front":
@@ -156,6 +158,10 @@ func legal(r Rule, e observe.Event, i int) observe.Event {
 			out.Offset, out.Key = 3, "group-1"
 		case "delete":
 			out.Key = "consumer-1"
+		case observe.Poll, Gone:
+			out.Offset, out.Count = 3, 2
+		case observe.Register:
+			out.Request.Session = e.Request.Session | 1
 		}
 	}
 	return out

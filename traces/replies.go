@@ -21,18 +21,26 @@ const (
 // Accepted is the kind of a Reply with which the metadata plane promises a purge, before any replica knows of it.
 const Accepted = "accepted"
 
+// Gone is the kind of a Reply to a poll whose records were removed after it had stored its bookmark.
+const Gone = "gone"
+
+// newerReplies lists the kinds of Reply that RequestVersion has added.
+var newerReplies = []string{observe.Register, observe.Poll, Gone}
+
+func isPollReply(kind string) bool { return kind == observe.Poll || kind == Gone }
+
 // purgeAcks lists the values of Header.PurgeAck. The last two allow that reply.
 var purgeAcks = []string{"", "applied", Accepted, "mixed"}
 
 var replyRules = []Rule{
-	{Action: Reply, Needs: words("kind"), May: words("op key offset count"), Kinds: append(slices.Clip(opKinds), Accepted),
-		Group: words("r op k key o n g"), Code: "impl/sim: noteReply"},
+	{Action: Reply, Needs: words("kind"), May: words("op key offset count"), Kinds: slices.Concat(opKinds, []string{Accepted}, newerReplies),
+		Group: words("r op k key o n g s"), Code: "traces: ReplyIndex"},
 	{Action: NoReply, May: words("op"), Code: "traces: Unanswered"},
 }
 
 func concernsReply(a observe.Action) bool { return a == Reply || a == NoReply }
 
-// A write is a committed op that changes the partition, or under reset-record a purge, which is no op.
+// A write is a committed request, or under reset-record a purge, which is no op.
 type write struct {
 	partition  op.Partition
 	op         op.Number
@@ -58,7 +66,7 @@ func newUnanswered() *unanswered {
 
 func (u *unanswered) follow(l Line) {
 	switch {
-	case l.Action == Commit && l.Kind != "other":
+	case l.Action == Commit && (l.Kind != "other" || l.Request.Does != ""):
 		u.writes[write{partition: l.Partition, op: l.Op}] = l
 	case l.Action == ResetRecord && l.Generation > u.purged[l.Partition]:
 		u.purged[l.Partition] = l.Generation
@@ -145,8 +153,11 @@ func replyReason(s step, f specState) string {
 }
 
 func requestText(s step) string {
-	if s.Kind == "store" {
+	switch {
+	case s.Kind == "store":
 		return "a store of " + s.Key
+	case isPollReply(s.Kind):
+		return "a poll"
 	}
 	return opText(s.Kind, s.Key, int64(s.Count), int64(s.Offset), int64(s.Generation))
 }

@@ -21,6 +21,11 @@ func (h Header) checkRequest(e observe.Event) error {
 	q := e.Request
 	polls := q.Does == observe.Poll
 	switch {
+	case e.Action == Reply && e.Kind == observe.Register:
+		if q.Session == 0 || q != (observe.Request{Session: q.Session}) {
+			return errors.New("the Reply to a registration must have a request with the session, and nothing else")
+		}
+		return nil
 	case q == observe.Request{}:
 		return nil
 	case e.Action != Commit:
@@ -86,8 +91,9 @@ var askedNumbers = [...]string{"o", "s", "seq", "digest", "eo", "got"}
 // requests returns the request of each op of each incarnation, from op 1. whole says that the trace has the field request.
 func (a *partitionLog) requests(whole bool) [][]asked {
 	var out [][]asked
-	for _, l := range a.incarnations {
-		var names numbering
+	for i := range a.incarnations {
+		l := &a.incarnations[i]
+		names := &l.names
 		list := []asked{names.asked(observe.Event{Kind: "other"}, observe.Event{}, whole)}
 		for n, last := op.Number(firstOp+1), l.last(); n <= last; n++ {
 			list = append(list, names.asked(l.commits[n], l.effects[n], whole))
@@ -99,6 +105,9 @@ func (a *partitionLog) requests(whole bool) [][]asked {
 
 // A numbering replaces sessions, producers and digests by small numbers.
 type numbering map[name]int
+
+// bySession is the kind of name that a session has.
+const bySession = "session"
 
 type name struct {
 	of    string
@@ -131,7 +140,7 @@ func (m *numbering) asked(c, effect observe.Event, whole bool) asked {
 	case q.Producer:
 		numbered = "producer"
 	case q.Session != 0:
-		numbered = "session"
+		numbered = bySession
 	}
 	if effect.Kind == "store" {
 		got = effect.Offset
@@ -232,6 +241,12 @@ func decidedReplyReason(s step, f specState, request string) string {
 	switch kind := f.text("asked", "k"); {
 	case s.Kind == "other":
 		return fmt.Sprintf("the reply refuses op %d, which took effect or had nothing to change: %s", s.Op, request)
+	case kind == observe.Poll && isPollReply(s.Kind):
+		return pollReplyReason(s, f, request)
+	case kind == observe.Register && s.Kind == kind && f.number("decided", "by") == 0:
+		return fmt.Sprintf("the reply acknowledges op %d, which opens a session that is open already", s.Op)
+	case kind == observe.Register && s.Kind == kind:
+		return fmt.Sprintf("the reply gives session %d, but op %d opens another", s.Request.Session, s.Op)
 	case s.Kind != kind, s.Key != f.text("asked", "key"), int64(s.Count) != f.number("asked", "n"), kind == "purge" && int64(s.Generation) > f.number("asked", "g"):
 		return fmt.Sprintf("the reply acknowledges %s, but %s", requestText(s), request)
 	case f.text("decided", "ok") == "FALSE":
@@ -244,4 +259,18 @@ func decidedReplyReason(s step, f specState, request string) string {
 		return fmt.Sprintf("the reply gives start %d, but op %d leaves the start at %d", s.Offset, f.number("decided", "by"), f.number("decided", "o"))
 	}
 	return fmt.Sprintf("the reply acknowledges %s that had no effect: %s", requestText(s), request)
+}
+
+func pollReplyReason(s step, f specState, request string) string {
+	reply := fmt.Sprintf("the reply gives %d records from offset %d of generation %d", s.Count, s.Offset, s.Generation)
+	by, from, g := f.number("decided", "by"), f.number("decided", "o"), f.number("decided", "g")
+	switch count := f.number("polled"); {
+	case by == 0 || f.text("decided", "ok") == "FALSE":
+		return fmt.Sprintf("%s, but the poll must be refused: %s", reply, request)
+	case from < 0:
+		return fmt.Sprintf("%s, which does not fit the log and the bookmark that op %d leaves", reply, by)
+	case from != int64(s.Offset) || count != int64(s.Count) || g != int64(s.Generation):
+		return fmt.Sprintf("%s, but op %d reads %d from offset %d of generation %d", reply, by, count, from, g)
+	}
+	return fmt.Sprintf("the reply says that the records of op %d are gone, but nothing has removed them", by)
 }

@@ -105,7 +105,7 @@ var olderDeletions = NewTraceSet(func(t *testing.T) (list []*Trace) {
 			}
 			n := b.commit(q)
 			b.apply(n, q, false)
-			b.send(n, q, b.acknowledgement(q))
+			b.send(n, b.acknowledgement(q))
 			list = append(list, b.trace(t, d.name, Header{Version: ReplyVersion}))
 		}
 	}
@@ -148,5 +148,23 @@ func TestMalformedRequests(t *testing.T) {
 {"t":0,"replica":1,"partition":0,"action":"Commit","op":2,"term":1,"kind":%q,"request":%s,"offset":0,"applied":1,"start":0,"end":0}`,
 			c.version, c.kind, c.request)), "x")
 		require.ErrorContains(t, err, c.want, c.request)
+	}
+}
+
+func TestMalformedReplies(t *testing.T) {
+	for _, c := range []struct {
+		version      int
+		fields, want string
+	}{
+		{3, `"kind":"poll"`, "Reply of kind poll needs version 4"},
+		{4, `"kind":"register"`, "must have a request with the session"},
+		{4, `"kind":"register","request":{"session":2,"sequence":1}`, "and nothing else"},
+		{4, `"kind":"poll","request":{"session":2}`, `does not use the field "request"`},
+		{4, `"kind":"poll","key":"a"`, `does not use the field "key"`},
+		{4, `"kind":"gone"`, `requires a nonzero "count"`},
+	} {
+		_, err := Read(strings.NewReader(fmt.Sprintf(`{"format":"purgelab-trace","version":%d,"design":"advance","replicas":1,"partitions":1}
+{"t":0,"replica":1,"partition":0,"action":"Reply","op":2,%s,"offset":0,"applied":0,"start":0,"end":0}`, c.version, c.fields)), "x")
+		require.ErrorContains(t, err, c.want, c.fields)
 	}
 }

@@ -94,8 +94,12 @@ func resetGroupReason(s step, f specState) string {
 	switch {
 	case s.Action == Commit && f.text("leads", "up") == "FALSE":
 		return fmt.Sprintf("the leader, replica %d, is not running", f.number("leads", "r"))
+	case s.Action == RequestPurge:
+		return fmt.Sprintf("the intent for generation %d does not exceed the last one, for generation %d", s.Generation, f.number("intent"))
 	case f.text("up") == "FALSE" && s.Action != Boot:
 		return notRunning
+	case s.Action == ResetRecord && int64(s.Generation) > max(f.number("intent"), f.number("now", "gen")):
+		return fmt.Sprintf("the replica purges to generation %d, but no RequestPurge has gone beyond generation %d", s.Generation, f.number("intent"))
 	case s.Action == ResetRecord && int64(s.Generation) <= f.number("now", "gen"):
 		return fmt.Sprintf("the reset to generation %d is a duplicate: the replica is already at generation %d", s.Generation, f.number("now", "gen"))
 	case s.Action == ResetRecord && int64(s.Op) < applied:

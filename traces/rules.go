@@ -73,6 +73,9 @@ func (h Header) check(e observe.Event) error {
 	if e.Replica < 1 || e.Replica > h.Replicas {
 		return fmt.Errorf("replica %d is out of range: replicas are numbered from 1, and the header declares %d", e.Replica, h.Replicas)
 	}
+	if slices.Contains(h.Unrecorded, e.Replica) {
+		return fmt.Errorf("replica %d has an event, but the header lists it as unrecorded", e.Replica)
+	}
 	if int(e.Partition) >= h.Partitions {
 		return fmt.Errorf("partition %d is out of range: partitions are numbered from 0, and the header declares %d", e.Partition, h.Partitions)
 	}
@@ -81,8 +84,12 @@ func (h Header) check(e observe.Event) error {
 	if !ok {
 		return fmt.Errorf("unknown action %q; the design %s has %s", e.Action, d.name, d.actionNames())
 	}
-	if h.Version < firstVersion(e.Action) {
-		return fmt.Errorf("%s needs version %d in the header", e.Action, firstVersion(e.Action))
+	if first := firstVersion(e); h.Version < first {
+		name := string(e.Action)
+		if e.Action == Reply && first > ReplyVersion {
+			name = withKind(e)
+		}
+		return fmt.Errorf("%s needs version %d in the header", name, first)
 	}
 	if e.Action.Stateless() && (e.Applied != 0 || e.Start != 0 || e.End != 0) {
 		return fmt.Errorf("%s has applied=%d start=%d end=%d, but all must be 0 because it reports no state", e.Action, e.Applied, e.Start, e.End)
@@ -189,6 +196,7 @@ func (r *Rule) hasOpKind() bool { return len(r.Kinds) > 0 && r.Kinds[0] == effec
 func checkEffect(e observe.Event) error {
 	takes := map[string][]string{
 		"append": {"offset", "count"}, "store": {"key", "offset"}, "delete": {"key"}, "advance": {"offset"},
+		observe.Poll: {"offset", "count"}, Gone: {"offset", "count"},
 	}[e.Kind]
 	for _, f := range fieldsOf(e) {
 		if f.name != "offset" && f.name != "count" && f.name != "key" {
@@ -198,7 +206,7 @@ func checkEffect(e observe.Event) error {
 		if !allowed && !f.zero {
 			return unusedField(withKind(e), f.name, f.text)
 		}
-		if allowed && f.zero && f.name != "offset" {
+		if allowed && f.zero && f.name != "offset" && e.Kind != observe.Poll { // a poll may be empty
 			return missingField(withKind(e), f.name)
 		}
 	}

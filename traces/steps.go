@@ -23,6 +23,8 @@ type step struct {
 	ended bool
 	// requested is the generation that the op of a PurgeDuplicate asked for.
 	requested op.Generation
+	// session is the number that stands for the session in the Reply to a registration.
+	session int
 	// common is the position up to which a NewIncarnation claims to match its predecessor.
 	common op.Position
 	// keys are the bookmark keys in the snapshot of a reset-record StageManifest.
@@ -52,6 +54,7 @@ func inferredAt(at Line, e observe.Event) step {
 // never decides whether a step is allowed.
 type builder struct {
 	design   *design
+	header   Header
 	inPlace  bool // the variant of ordered
 	piece    Piece
 	log      *partitionLog
@@ -81,8 +84,8 @@ const noCrash = -1
 // buildSteps prepares p, the trace events of one replica or replica group, for TLC. It returns the
 // sequence to validate: the recorded events, plus deduced ones such as writes that a crash left
 // unreported.
-func buildSteps(d *design, p Piece, log *partitionLog, inPlace bool) []step {
-	b := &builder{design: d, inPlace: inPlace, piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
+func buildSteps(d *design, p Piece, h Header, log *partitionLog) []step {
+	b := &builder{design: d, header: h, inPlace: listsVariant(h.Variant, inPlace), piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
 	b.forgetReplicas()
 	if p.Level == Local {
 		b.addLocalEvents()

@@ -21,8 +21,8 @@ const ExactVersion = 2
 // ReplyVersion adds the events Reply and NoReply, one of which every write must have.
 const ReplyVersion = 3
 
-// RequestVersion is the version of the simulator's traces. A Commit has its whole request, so that the specification
-// decides what it does. It also adds the events JournalSync and Skip.
+// RequestVersion is the version that the simulator and purgelabd write. A Commit has its whole request, so that the specification
+// decides what it does. It also adds the events JournalSync, Skip and RequestPurge, and the replies to polls and registrations.
 const RequestVersion = 4
 
 // Header is the first line of a trace.
@@ -46,6 +46,8 @@ type Header struct {
 	Buffered bool `json:"buffered,omitempty"`
 	// Stores are the replicas that keep their messages in a database, not in segment files.
 	Stores []int `json:"stores,omitempty"`
+	// Unrecorded are the replicas whose events the trace lacks, in ascending order. Their fsyncs are taken on trust.
+	Unrecorded []int `json:"unrecorded,omitempty"`
 	// Silent lists the kinds of silent disk corruption that the run injected. The specification
 	// does not model them, so a rejected Boot then makes the trace undecided instead of failed.
 	Silent []string `json:"silent,omitempty"`

@@ -65,7 +65,9 @@ type Report struct {
 	Pieces  int     `json:"pieces"`
 	Replies Replies `json:"replies"`
 	// Unchecked names what the trace's version does not record, apart from the replies.
-	Unchecked  []string    `json:"unchecked,omitempty"`
+	Unchecked []string `json:"unchecked,omitempty"`
+	// Unrecorded is as in Header.
+	Unrecorded []int       `json:"unrecorded,omitempty"`
 	Rejections []Rejection `json:"rejections,omitempty"` // sorted by line
 }
 
@@ -106,7 +108,7 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 			continue
 		}
 		out[i].Replies, out[i].Reason = countReplies(t)
-		out[i].Unchecked = t.Header.unchecked()
+		out[i].Unchecked, out[i].Unrecorded = t.Header.unchecked(), t.Header.Unrecorded
 		for _, j := range d.jobs(t) {
 			j.trace = i
 			jobs = append(jobs, j)
@@ -145,7 +147,11 @@ func (h Header) unchecked() []string {
 	if h.Version >= RequestVersion {
 		return nil
 	}
-	return []string{"why a request had no effect", "fsyncs of the journal", "skips on a full disk"}
+	list := []string{"why a request had no effect", "replies to polls and registrations", "fsyncs of the journal"}
+	if findDesign(h.Design).resets {
+		return append(list, "whether a purge was requested")
+	}
+	return append(list, "skips on a full disk")
 }
 
 // conclude sets a trace's verdict from the results for its replicas and replica groups.

@@ -70,10 +70,10 @@ func (t *Writer) Observe(e observe.Event) {
 		t.incarnation[e.Partition] = e.Count
 		maps.DeleteFunc(t.seen, func(c committed, _ observe.Event) bool { return c.partition == e.Partition && c.op > e.Op })
 	}
+	if t.version < firstVersion(e) {
+		return
+	}
 	if t.version < RequestVersion {
-		if firstVersion(e.Action) == RequestVersion {
-			return
-		}
 		e.Request = observe.Request{}
 	}
 	if e.Action == Commit {

@@ -227,6 +227,9 @@ func printReport(w io.Writer, r traces.Report) error {
 	if r.Verdict == tlc.Pass && len(r.Unchecked) > 0 {
 		fmt.Fprintf(w, "  not checked before version %d: %s\n", traces.RequestVersion, strings.Join(r.Unchecked, ", "))
 	}
+	if r.Verdict == tlc.Pass && len(r.Unrecorded) > 0 {
+		fmt.Fprintf(w, "  not checked: the fsyncs and steps of the unrecorded replicas %v\n", r.Unrecorded)
+	}
 	for i, x := range r.Rejections {
 		// Later rejections usually follow from the first, so they are only summarized.
 		text := x.Explain(r.Trace)

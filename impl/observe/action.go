@@ -25,7 +25,9 @@ const (
 )
 
 // Stateless reports whether the events of action a omit the state of a replica that may be running.
-func (a Action) Stateless() bool { return a == Reply || a == NoReply || a == JournalSync }
+func (a Action) Stateless() bool {
+	return a == Reply || a == NoReply || a == JournalSync || a == RequestPurge
+}
 
 // The steps of a purge in the design ordered.
 const (
@@ -43,6 +45,7 @@ const (
 	ResetRecord     Action = "ResetRecord"
 	UnlinkBookmarks Action = "UnlinkBookmarks"
 	SyncBookmarks   Action = "SyncBookmarks"
+	RequestPurge    Action = "RequestPurge"    // the metadata plane has committed a purge's intent
 	StepFails       Action = "StepFails"       // one of those steps will be retried
 	SyncFails       Action = "SyncFails"       // the fsync of a directory will be retried
 	RecordNotSynced Action = "RecordNotSynced" // the fsync of the reset record has failed

@@ -24,7 +24,7 @@ type Event struct {
 	Count      int           `json:"count,omitempty"`
 	// Asks is the kind of request that a Commit carries, or 0. Traces have Kind and Request instead.
 	Asks    op.Kind `json:"-"`
-	Request Request `json:"request,omitzero"` // of a Commit
+	Request Request `json:"request,omitzero"` // of a Commit; the Reply to a registration has its Session
 
 	// In a Boot, Front is the highest op with data on disk, Last is the journal's last op, and
 	// Resetting is the generation of an unfinished reset. A journal write also sets Last.
@@ -51,7 +51,7 @@ type Event struct {
 // the order in which they happen. A nil Sink turns tracing off, at the cost of one comparison.
 type Sink interface{ Observe(Event) }
 
-// JournalSink is a Sink that also takes the events JournalSync and Skip. Only a trace of all replicas can judge them.
+// JournalSink is a Sink that also takes the events JournalSync and Skip. Only the validation of a trace needs them.
 type JournalSink interface {
 	Sink
 	ObserveJournal(Event)

@@ -32,7 +32,7 @@ type Request struct {
 	Max      uint32    `json:"max,omitempty"`
 }
 
-// The values of Request.Does.
+// The values of Request.Does, which are also the kinds of the Reply to such a request.
 const (
 	Register = "register"
 	Poll     = "poll" // with auto-commit

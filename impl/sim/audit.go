@@ -89,6 +89,7 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 	if c.o.Audit != nil && r.Kind == meta.CreateTopic && r.Name == topicName {
 		c.shards.topicCreated(reply.Results, s)
 	}
+	c.trace.noteIntents(id, r, reply.Results)
 	key := command{r.Session, r.Sequence}
 	if _, again := c.outcomes[key]; again || r.Session == 0 {
 		return

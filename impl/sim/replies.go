@@ -18,7 +18,7 @@ type Reply struct {
 // noteReply passes on a reply, if its request is a write.
 func (c *Clients) noteReply(r Reply) {
 	sink, wanted := c.o.Sink.(ReplySink)
-	if q := r.Request; wanted && q.Mutates() && q.Kind != op.Register && q.Kind != op.Poll {
+	if wanted && r.Request.Mutates() {
 		r.Time = c.now / Millisecond
 		sink.Replied(r)
 	}

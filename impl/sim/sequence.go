@@ -73,6 +73,7 @@ func (c *Cluster) beginSequence(h int) {
 			g = max(g, n)
 		}
 	}
+	c.trace.noteIntent(1, to, c.trace.intended[h]) // the plane's intents survive
 	for _, who := range []any{c.script, c.o.Watch} {
 		if s, ok := who.(Sequences); ok {
 			s.SequenceLost(c.now/Millisecond, op.Partition(h), op.Partition(to), g)

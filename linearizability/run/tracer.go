@@ -4,6 +4,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
+	"purgelab/traces"
 )
 
 // tracer passes events to the invariant checker and records them for the trace. The commit of an op
@@ -14,9 +15,9 @@ type tracer struct {
 	coverage *coverageCounter
 	keep     bool
 	events   []observe.Event
-	first    [][]committed // the first commit seen, by partition and op number
-	in       []int         // current incarnation, by partition
-	effects  []effects     // by partition
+	first    [][]committed       // the first commit seen, by partition and op number
+	in       []int               // current incarnation, by partition
+	replies  []traces.ReplyIndex // by partition
 }
 
 // committed holds the fields of a committed log entry on which all replicas must agree.
@@ -39,7 +40,6 @@ func (t *tracer) Observe(e observe.Event) {
 		// The new incarnation reuses the op numbers from here on.
 		of := &t.first[e.Partition]
 		*i, *of = e.Count, (*of)[:min(len(*of), int(e.Op)+1)]
-		t.effects[e.Partition].forgetAbove(e.Op)
 	}
 	if e.Action == observe.Commit {
 		of := &t.first[e.Partition]
@@ -54,7 +54,7 @@ func (t *tracer) Observe(e observe.Event) {
 			(*of)[e.Op] = said
 		}
 	}
-	t.effects[e.Partition].follow(&e)
+	t.replies[e.Partition].Follow(&e)
 	t.events = append(t.events, e)
 }
 

@@ -1,6 +1,6 @@
 ---------------------- MODULE TraceOrderedGroupEvents -----------------------
 (* What the steps of TraceOrderedGroup share: they consume an event, and compare
-   the state that it reports with the specification's. *)
+   what it reports with the specification's state and decisions. *)
 EXTENDS TraceOrderedGroupState
 
 (* The current event has action a, obeys TraceGroupRules, and is consumed by the
@@ -57,6 +57,32 @@ StateAndGenMatch == StateMatches /\ rep'[E.r].gen = E.g
 
 (* The op with number n, if it is in the log. *)
 Op(n) == IF n \in DOMAIN log THEN log[n] ELSE [k |-> "none"]
+
+(* The requests of this incarnation's ops, and what TraceRequests decides of each. *)
+AskedOps   == TraceAsked[piece][incarnation]
+DecidedOps == TraceDecided[piece][incarnation]
+
+(* The event applies its op as decided. An older trace shows too little for that. *)
+AppliesAsDecided ==
+    LET e == DecidedOps[E.op].e
+    IN AskedOps[E.op].seen = "whole" =>
+          CASE E.a = "Materialize"    -> EffectMatches(E, e)
+            [] E.a = "PurgeDuplicate" -> e.k # "purge"
+            [] OTHER                  -> e.k = "purge"
+
+(* Traces do not say which membership is in force, so the smallest counts. An
+   unrecorded replica may have fsynced anything. *)
+FsyncsNeeded ==
+    LET sizes == {Cardinality(Replicas)} \cup {m.n : m \in memberChanges}
+    IN MajorityOf(CHOOSE n \in sizes : \A m \in sizes : n <= m) - TracePolicies[piece].unrecorded
+
+(* The event takes its op for committed, although too few replicas have fsynced it.
+   An op that is skipped may have no Commit yet, or none at all. *)
+LacksFsyncs ==
+    /\ AskedOps[1].seen = "whole"
+    /\ E.op > commit
+    /\ NeedsFsync(IF E.op \in DOMAIN AskedOps THEN AskedOps[E.op].k ELSE "other", TracePolicies[piece])
+    /\ FsyncsOf(E.op, IF E.a = "Commit" THEN E.t ELSE term) < FsyncsNeeded
 
 (* A replica that stops loses its own offer, but keeps its download. The offer
    stays in `offers`, because it may still be in flight. *)

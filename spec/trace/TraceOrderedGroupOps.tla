@@ -13,31 +13,6 @@ RequestMatches(e, o) ==
       [] e.k = "purge"   -> o = PurgeOp(e.g) \/ o = SettleOp(e.g)
       [] e.k = "other"   -> o.k = "other" \/ o.k = "store"   \* an auto-commit poll
 
-(* The requests of this incarnation's ops, and what TraceRequests decides of each. *)
-AskedOps   == TraceAsked[piece][incarnation]
-DecidedOps == TraceDecided[piece][incarnation]
-
-(* The event applies its op as decided. An older trace shows too little for that. *)
-AppliesAsDecided ==
-    LET e == DecidedOps[E.op].e
-    IN AskedOps[E.op].seen = "whole" =>
-          CASE E.a = "Materialize"    -> EffectMatches(E, e)
-            [] E.a = "PurgeDuplicate" -> e.k # "purge"
-            [] OTHER                  -> e.k = "purge"
-
-(* Traces do not say which membership is in force, so the smallest counts. *)
-FsyncsNeeded ==
-    LET sizes == {Cardinality(Replicas)} \cup {m.n : m \in memberChanges}
-    IN MajorityOf(CHOOSE n \in sizes : \A m \in sizes : n <= m)
-
-(* The event takes its op for committed, although too few replicas have fsynced it.
-   An op that is skipped may have no Commit yet, or none at all. *)
-LacksFsyncs ==
-    /\ AskedOps[1].seen = "whole"
-    /\ E.op > commit
-    /\ NeedsFsync(IF E.op \in DOMAIN AskedOps THEN AskedOps[E.op].k ELSE "other", TracePolicies[piece])
-    /\ FsyncsOf(E.op, IF E.a = "Commit" THEN E.t ELSE term) < FsyncsNeeded
-
 TakeJournalSync ==
     /\ IsEvent("JournalSync")
     /\ rep[E.r].up

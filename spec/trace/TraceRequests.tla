@@ -58,10 +58,11 @@ ProducerAdmits(entry, asked, n) ==
        ELSE IF q.seq = SequenceAfter(asked[entry.recent[Len(entry.recent)]]) THEN n ELSE 0
 
 (* The op whose execution answers op n: n itself, the original of a retry, or 0
-   if the table refuses the request. *)
+   if the table refuses the request. A registration must open a new session. *)
 AnsweredBy(table, asked, n) ==
     LET q == asked[n]
-    IN IF q.numbered = "no" \/ q.k = "register" THEN n
+    IN IF q.numbered = "no" THEN n
+       ELSE IF q.k = "register" THEN (IF q.s \in DOMAIN table THEN 0 ELSE n)
        ELSE IF q.s \notin DOMAIN table
        THEN (IF q.numbered = "producer" /\ (q.seq = 0 \/ q.resumes) THEN n ELSE 0)
        ELSE IF q.numbered = "producer" THEN ProducerAdmits(table[q.s], asked, n)
@@ -86,8 +87,8 @@ TableAfter(table, q, n, limit) ==
 
 -----------------------------------------------------------------------------
 (* Execution. An outcome has the effect e, whether the reply is `ok`, and the
-   generation g and offset o that it reports. *)
-RefusedOutcome == [e |-> Fx!NoEffect, ok |-> FALSE, g |-> 0, o |-> 0]
+   generation g and offset o that it reports. For a poll, `saw` is as in SeenBy. *)
+RefusedOutcome == [e |-> Fx!NoEffect, ok |-> FALSE, g |-> 0, o |-> 0, saw |-> <<>>]
 
 (* The message at q's position is still in incarnation i. Each element of `starts`
    says that incarnation inc matches incarnation i below offset o of generation g. *)
@@ -101,33 +102,51 @@ SurvivesInto(q, i, starts) ==
 PositionHolds(m, q, starts) == q.ai = -1 \/ (q.ag = m.gen /\ SurvivesInto(q, q.inc, starts))
 ConditionHolds(m, q)        == q.ei = -1 \/ <<q.ei, q.eg, q.eo>> = <<q.inc, m.gen, m.end>>
 
-(* The bookmark that a poll stores, or -1. It never lowers one. Traces omit
-   timestamps, so a poll at a timestamp may end at any message. *)
-AutoCommitted(m, q) ==
-    LET after == m.bm[q.key].o + 1
-        from == CASE q.from = "next"   -> IF after >= m.start THEN after
-                                          ELSE IF after = 0 \/ q.reset = "earliest" THEN m.start ELSE m.end
-                  [] q.from = "offset" -> IF q.o >= m.start THEN q.o ELSE m.end
-                  [] q.from = "first"  -> m.start
-                  [] q.from = "last"   -> Fx!Max(m.start, m.end - q.n)
-        through == IF q.from = "timestamp" THEN q.got
-                   ELSE IF from < m.end THEN from + Fx!Min(q.n, m.end - from) - 1 ELSE -1
-    IN IF through >= Fx!Max(after, m.start) /\ through < m.end THEN through ELSE -1
+(* What poll q sees of state m: the offsets, and the one after its bookmark. *)
+SeenBy(m, q) == [start |-> m.start, end |-> m.end, after |-> m.bm[q.key].o + 1]
+
+(* The offset at which poll q begins, or -1 if that is out of range. *)
+PollBegins(saw, q) ==
+    CASE q.from = "next"   -> IF saw.after >= saw.start THEN saw.after
+                              ELSE IF saw.after = 0 \/ q.reset = "earliest" THEN saw.start
+                              ELSE IF q.reset = "latest" THEN saw.end ELSE -1
+      [] q.from = "offset" -> IF q.o \in saw.start .. saw.end THEN q.o ELSE -1
+      [] q.from = "first"  -> saw.start
+      [] q.from = "last"   -> Fx!Max(saw.start, saw.end - q.n)
+
+(* The number of records that poll q returns from an offset, and the bookmark that
+   it then stores, or -1. It never lowers one. *)
+PollCount(saw, q, from) == Fx!Max(0, Fx!Min(q.n, saw.end - from))
+PollStores(saw, q, from) ==
+    LET through == from + PollCount(saw, q, from) - 1
+    IN IF through >= Fx!Max(from, saw.after) THEN through ELSE -1
+
+StoreEffect(m, q, o) == IF o < 0 THEN Fx!NoEffect ELSE Fx!EffectOf(m, Fx!StoreOp(q.key, -1, o))
+
+(* Traces omit timestamps, so a poll at a timestamp may end at any message. Its
+   outcome has the offset -1. *)
+PollOutcome(m, q) ==
+    LET saw == SeenBy(m, q)
+        from == PollBegins(saw, q)
+        Of(o, stored) == [e |-> StoreEffect(m, q, stored), ok |-> TRUE, g |-> m.gen, o |-> o, saw |-> saw]
+    IN IF q.from = "timestamp" THEN Of(-1, IF q.got >= Fx!Max(saw.after, saw.start) THEN q.got ELSE -1)
+       ELSE IF from = -1 THEN RefusedOutcome
+       ELSE Of(from, PollStores(saw, q, from))
 
 (* The outcome of the admitted request q in state m, which is as in Effects. *)
 OutcomeOf(m, q, starts) ==
-    LET Of(e) == [e |-> e, ok |-> e.k # "none", g |-> m.gen, o |-> m.end]
-        Store(o) == IF o < 0 THEN RefusedOutcome ELSE Of(Fx!EffectOf(m, Fx!StoreOp(q.key, -1, o)))
+    LET Of(e) == [e |-> e, ok |-> e.k # "none", g |-> m.gen, o |-> m.end, saw |-> <<>>]
     IN IF q.k = "purge"
        THEN IF q.g > m.settled /\ ConditionHolds(m, q) THEN [Of(Fx!PurgeOp(q.g)) EXCEPT !.g = q.g]
             ELSE [Of(Fx!EffectOf(m, Fx!SettleOp(q.g))) EXCEPT !.ok = m.gen >= q.g]
        ELSE IF ~PositionHolds(m, q, starts) \/ ~ConditionHolds(m, q) THEN RefusedOutcome
        ELSE CASE q.k = "append"  -> Of(Fx!EffectOf(m, Fx!AppendOp("nobody", q.n)))
-              [] q.k = "store"   -> Store(q.o)
-              [] q.k = "poll"    -> Store(AutoCommitted(m, q))
+              [] q.k = "store"   -> Of(StoreEffect(m, q, q.o))
+              [] q.k = "poll"    -> PollOutcome(m, q)
               [] q.k = "delete"  -> Of(Fx!EffectOf(m, Fx!DeleteOp(q.key)))
               [] q.k = "advance" -> LET e == Fx!EffectOf(m, Fx!AdvanceOp(q.o))
                                     IN [Of(e) EXCEPT !.ok = q.o <= m.end, !.o = Fx!After(m, 0, e).start]
+              [] q.k = "register" -> [RefusedOutcome EXCEPT !.ok = TRUE]
               [] OTHER           -> RefusedOutcome
 
 (* Decides op n in state s, which has the partition's state m and the table. An
@@ -141,7 +160,7 @@ DecideOp(s, asked, n, p) ==
              ELSE IF q.k = "purge" THEN [RefusedOutcome EXCEPT !.e = Fx!SettleOp(q.g)] ELSE RefusedOutcome
     IN [m |-> IF x.e.k = "purge" THEN Fx!FreshState(n, q.g, q.g) ELSE Fx!After(s.m, n, x.e),
         table |-> IF by = n THEN TableAfter(s.table, q, n, TracePolicies[p].sessions) ELSE s.table,
-        out |-> <<[by |-> by, e |-> x.e, ok |-> x.ok, g |-> x.g, o |-> x.o]>>]
+        out |-> <<[by |-> by, e |-> x.e, ok |-> x.ok, g |-> x.g, o |-> x.o, saw |-> x.saw]>>]
 
 (* Decides ops i to j, split in halves to keep the recursion shallow. The sets
    make TLC evaluate each half once. *)
@@ -170,9 +189,19 @@ EffectMatches(e, f) ==
 
 (* Reply e acknowledges a request such as q. *)
 ReplyNames(e, q) ==
-    /\ e.k = q.k
+    /\ q.k = IF e.k = "gone" THEN "poll" ELSE e.k
+    /\ e.k = "register" => e.s = q.s
     /\ e.k = "append" => e.n = q.n
     /\ e.k \in {"store", "delete"} => e.key = q.key
+
+(* Reply e has the records of poll q with outcome x. At a timestamp, any will do
+   that lead to the poll's effect. *)
+PollReports(e, q, x) ==
+    /\ e.g = x.g
+    /\ e.n = PollCount(x.saw, q, e.o)
+    /\ IF q.from # "timestamp" THEN e.o = x.o
+       ELSE /\ e.o \in x.saw.start .. x.saw.end
+            /\ PollStores(x.saw, q, e.o) = IF x.e.k = "store" THEN x.e.o ELSE -1
 
 (* Reply e acknowledges request q with outcome x. A purge is also done if a later
    one is. *)
@@ -181,7 +210,11 @@ ReplyReports(e, q, x) ==
     /\ CASE e.k = "append"  -> x.ok /\ e.g = x.g /\ e.o = x.o
          [] e.k = "advance" -> x.ok /\ e.o = x.o
          [] e.k = "purge"   -> e.g <= q.g /\ e.g <= x.g
+         [] q.k = "poll"    -> x.ok /\ PollReports(e, q, x)
          [] OTHER           -> x.ok
+
+(* Effect f removes the first record of reply e. *)
+RemovesRecords(f, e) == f.k = "purge" \/ (f.k = "advance" /\ f.o > e.o)
 
 (* Reply e is the one that its op must get once the ops up to `last` are committed.
    A purge whose condition has failed is done when a later purge commits. In an older
@@ -192,7 +225,8 @@ ReplyIsDecided(e, asked, decided, last) ==
         by == decided[e.op].by
         unsure == q.seen \in {"none", "never"}
     IN IF e.k = "other" THEN unsure \/ by = 0 \/ ~decided[by].ok
-       ELSE \/ by # 0 /\ ReplyReports(e, q, decided[by])
+       ELSE \/ /\ by # 0 /\ ReplyReports(e, q, decided[by])
+               /\ e.k = "gone" => \E n \in by + 1 .. last : RemovesRecords(decided[n].e, e)
             \/ e.k = "purge" /\ \E n \in e.op + 1 .. last : decided[n].e.k = "purge" /\ ReplyReports(e, q, decided[n])
             \/ unsure /\ \E n \in 1 .. e.op - 1 : SameRequest(asked[n], q) /\ ReplyReports(e, q, decided[n])
 
@@ -200,4 +234,5 @@ ReplyIsDecided(e, asked, decided, last) ==
 DecisionShown(q, by, x) ==
     [asked |-> [k |-> q.k, key |-> q.key, o |-> q.o, n |-> q.n, g |-> q.g],
      decided |-> [by |-> by, ok |-> x.ok, g |-> x.g, o |-> x.o], does |-> x.e]
+    @@ IF q.k = "poll" /\ x.ok THEN [polled |-> PollCount(x.saw, q, x.o)] ELSE <<>>
 =============================================================================

@@ -182,7 +182,8 @@ NextOutcome ==
 (* An older trace shows too little to decide an op. *)
 AppliesAsDecided == AskedOps[E.op].seen = "whole" => EffectMatches(E, NextOutcome.e)
 
-FsyncsNeeded == MajorityOf(Cardinality(Replicas))
+(* An unrecorded replica may have fsynced anything. *)
+FsyncsNeeded == MajorityOf(Cardinality(Replicas)) - TracePolicies[piece].unrecorded
 
 (* Too few replicas have fsynced the op that the event commits. A Commit that was
    moved is exempt, because it may now precede their reports. *)
@@ -332,7 +333,13 @@ TakeDropTransfer ==
 (* pastStates has the state in which the event's replica applies op n. It has none
    for an op that a purge has overtaken or removed, or that came in a snapshot. *)
 HasStateBefore(n) == n - pastStates[E.r].n \in 1 .. Len(pastStates[E.r].list) + 1
-PastOutcome(n)    == OutcomeOn(TraceSnapshot(E.r, n - 1).f, AskedOps[n])
+
+(* A poll at a timestamp has got the bookmark that this replica stored for it. *)
+PastOutcome(n) ==
+    LET q == AskedOps[n]
+    IN OutcomeOn(TraceSnapshot(E.r, n - 1).f,
+                 IF q.k = "poll" /\ q.key \in TraceKeys /\ HasStateBefore(n + 1)
+                 THEN [q EXCEPT !.got = TraceSnapshot(E.r, n).f.bm[q.key]] ELSE q)
 
 (* The replica has applied op n, and that changed nothing. *)
 LeftUnchanged(n) ==
@@ -344,9 +351,10 @@ ReplyIsDecidedHere ==
     LET q == AskedOps[E.op]
         by == AnswerOf(E.op)
     IN IF by = 0 THEN E.k = "other"
+       ELSE IF q.k = "register" THEN ReplyNames(E, q)
        ELSE IF ~HasStateBefore(by) THEN E.k = "other" \/ ReplyNames(E, q)
        ELSE IF E.k = "other" THEN ~PastOutcome(by).ok
-       ELSE ReplyReports(E, q, PastOutcome(by))
+       ELSE ReplyReports(E, q, PastOutcome(by)) /\ (E.k = "gone" => rep[E.r].start > E.o)
 
 (* In an older trace, an op without effect may be refused, or be a retry of any
    equal request. The reply to an append may name another replica's op. *)
