@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -76,7 +77,13 @@ func (c *tracedCluster) do(partition int, req op.Request) op.Reply {
 func (c *tracedCluster) work() {
 	key := op.Key{Kind: op.Group, ID: 7}
 	for partition := range 2 {
-		c.do(partition, op.Request{Kind: op.Register})
+		session := c.do(partition, op.Request{Kind: op.Register}).Session
+		batch := &op.Batch{Producer: int64(session), Timestamp: 1}
+		for range 2 { // the second time, each is a retry
+			c.do(partition, op.Request{Kind: op.Append, Session: session, Sequence: 1, Payloads: []op.Payload{"s"}})
+			c.do(partition, op.Request{Kind: op.Append, Batch: batch, Payloads: []op.Payload{"p"}})
+		}
+		c.do(partition, op.Request{Kind: op.DeleteBookmark, Key: op.Key{Kind: op.Group, ID: 8}}) // is refused
 		for i := range 20 {
 			at := c.do(partition, op.Request{Kind: op.Append, Payloads: []op.Payload{"a", op.Payload(fmt.Sprintf("%0200d", i))}}).Position
 			switch i {
@@ -101,6 +108,8 @@ func (c *tracedCluster) finish() (list []*traces.Trace) {
 		n.Stop()
 		trace, err := traces.ReadFile(c.files[i])
 		require.NoError(c.t, err)
+		require.Equal(c.t, traces.RequestVersion, trace.Header.Version)
+		require.Len(c.t, trace.Header.Unrecorded, len(c.Nodes)-1)
 		list = append(list, trace)
 	}
 	return list
@@ -112,13 +121,32 @@ func TestLiveTraces(t *testing.T) {
 	list := alone.finish()
 	isSwitch := func(l traces.Line) bool { return l.Action == traces.PurgeSwitch }
 	require.True(t, slices.ContainsFunc(list[0].Lines, isSwitch))
-	if !suite.Exhaustive() {
-		return // TLC takes too long to start
+	replies := map[string]bool{}
+	for _, l := range list[0].Lines {
+		if l.Action == traces.Reply {
+			replies[l.Kind] = true
+		}
 	}
+	require.ElementsMatch(t, strings.Fields("register append store poll advance purge other"), slices.Collect(maps.Keys(replies)))
+}
 
-	alone = startTraced(t, 1, replica.ResetRecord)
-	alone.work()
-	list = append(list, alone.finish()...)
+// A sequence may have 64 bits, which a trace cannot hold.
+func TestTraceEndsBeforeALargeSequence(t *testing.T) {
+	c := startTraced(t, 1, replica.Ordered)
+	session := c.do(0, op.Request{Kind: op.Register}).Session
+	reply := c.do(0, op.Request{Kind: op.Append, Session: session, Sequence: 1 << 40, Payloads: []op.Payload{"a"}})
+	require.Equal(t, op.OK, reply.Code)
+	require.False(t, slices.ContainsFunc(c.finish()[0].Lines, func(l traces.Line) bool { return l.Kind == "append" }))
+}
+
+func TestLiveTracesAreValidated(t *testing.T) {
+	suite.Integration(t)
+	var list []*traces.Trace
+	for _, design := range []replica.Design{replica.Ordered, replica.ResetRecord} {
+		alone := startTraced(t, 1, design)
+		alone.work()
+		list = append(list, alone.finish()...)
+	}
 	for _, design := range []replica.Design{replica.Ordered, replica.Advance} {
 		c := startTraced(t, 3, design)
 		c.work()
@@ -127,12 +155,15 @@ func TestLiveTraces(t *testing.T) {
 		c.work()
 		list = append(list, c.finish()...)
 	}
-	broken := *list[0]
-	broken.Lines = slices.DeleteFunc(slices.Clone(broken.Lines), isSwitch)
+	without := func(trace *traces.Trace, a observe.Action) *traces.Trace {
+		lines := slices.DeleteFunc(slices.Clone(trace.Lines), func(l traces.Line) bool { return l.Action == a })
+		return &traces.Trace{Name: "without " + string(a), Header: trace.Header, Lines: lines}
+	}
+	broken := []*traces.Trace{without(list[0], traces.PurgeSwitch), without(list[0], observe.JournalSync), without(list[1], traces.RequestPurge)}
 
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
-	reports, err := traces.Validate(context.Background(), tool, traces.Options{Spec: "../../spec", Timeout: traces.Limit}, append(list, &broken))
+	reports, err := traces.Validate(context.Background(), tool, traces.Options{Spec: "../../spec", Timeout: traces.Limit}, append(list, broken...))
 	require.NoError(t, err)
 	for _, r := range reports[:len(list)] {
 		for _, x := range r.Rejections {
@@ -143,7 +174,9 @@ func TestLiveTraces(t *testing.T) {
 			t.Errorf("%s is not accepted: %s", r.Trace, r.Reason)
 		}
 	}
-	require.Equal(t, tlc.Fail, reports[len(list)].Verdict, "a purge that skips a step is rejected")
+	for _, r := range reports[len(list):] {
+		require.Equal(t, tlc.Fail, r.Verdict, r.Trace)
+	}
 }
 
 // A server is killed under load and restarted, twice, and its one trace is accepted.

@@ -35,6 +35,9 @@ func InServer(c replica.Config, space func() replica.Space) replica.Config {
 	return c
 }
 
+// Sessions is the capacity that OnRealFiles gives a session table.
+const Sessions = 1024
+
 // OnRealFiles completes c for a driver that runs fsyncs beside the replica, on a disk where writes
 // and allocations are slow. It wraps c.FS.
 func OnRealFiles(c replica.Config) replica.Config {
@@ -42,7 +45,7 @@ func OnRealFiles(c replica.Config) replica.Config {
 	c.FS, c.SyncBeside, c.JournalRoom = Buffered(c.FS, gatherBytes), true, true
 	c.CheckpointOps = cmp.Or(c.CheckpointOps, checkpointOps)
 	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, c.Compact.Bytes/8)
-	c.Sessions = cmp.Or(c.Sessions, 1024)
+	c.Sessions = cmp.Or(c.Sessions, Sessions)
 	c.Transfer.Budget = cmp.Or(c.Transfer.Budget, tickBudget)
 	return c
 }

@@ -32,6 +32,8 @@ type Call struct {
 
 // callTable holds the client requests that a node has accepted and not yet answered.
 type callTable struct {
+	answered func(*op.Request, *replica.Answer) // Options.Answered
+
 	mu      sync.Mutex
 	byToken map[uint64]*Call
 	token   uint64 // the last token assigned
@@ -97,9 +99,14 @@ func (t *callTable) resolve(token uint64, a replica.Answer, err error) {
 		t.release(c)
 	}
 	t.mu.Unlock()
-	if c != nil {
-		c.finish(a, err)
+	if c == nil {
+		return
 	}
+	c.answer, c.err = a, err
+	if err == nil && t.answered != nil {
+		t.answered(c.request.Op, &c.answer)
+	}
+	close(c.done)
 }
 
 func (t *callTable) release(c *Call) { t.count, t.bytes = t.count-1, t.bytes-c.size }

@@ -38,6 +38,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
+	"purgelab/model/op"
 )
 
 // DefaultTick is the time between two ticks of the replica.
@@ -67,6 +68,9 @@ type Options struct {
 	// Send sends a message to another replica, or drops it. It is called in order and without
 	// the replica's lock. It should not block, and must not keep the pointer.
 	Send func(*replica.Message)
+	// Answered, if not nil, is called with each request and the replica's answer, before the client gets
+	// it. The replica's lock is not held, and the events that led to the answer have been observed.
+	Answered func(*op.Request, *replica.Answer)
 	// Disk, if not nil, wraps the real file system, to observe it or to inject faults.
 	Disk func(vfs.FS) vfs.FS
 }
@@ -146,6 +150,7 @@ func Open(o Options) (*Node, error) {
 		syncs: make(chan func() error, 1), work: true, sealed: machine.View().Sealed,
 	}
 	n.in.wake, n.calls.byToken = make(chan struct{}, 1), map[uint64]*Call{}
+	n.calls.answered = o.Answered
 	if len(c.Members) == 1 {
 		n.headStart = 2 * c.ElectionTicks
 	}

@@ -18,7 +18,7 @@
 //	topic.go      creating and deleting topics; purge.go: purges; operator.go: repairs
 //	messages.go   what nodes send to each other
 //	status.go     what a node reports about itself; readiness.go: the states of its replicas
-//	trace.go      its trace
+//	trace*.go     its trace
 //
 // The data directory holds:
 //

@@ -91,6 +91,7 @@ func (p *partition) root() string { return p.b.partitionRoot(p.id) }
 
 // follow passes the partition's latest metadata to the goroutine that supervises its replica.
 func (p *partition) follow(t target) {
+	p.b.trace.intend(p, t.Highest())
 	p.mu.Lock()
 	p.target = t
 	p.restoring.Store(p.topic.design != replica.ResetRecord && t.Incarnation < t.restored.Incarnation)
@@ -180,7 +181,7 @@ func (p *partition) tend(t *target) {
 func (p *partition) open(t *target) error {
 	b, c := p.b, &p.b.cfg
 	o := node.Options{
-		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: b.wrapDisk,
+		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: b.wrapDisk, Answered: p.answered,
 		Replica: host.InServer(replica.Config{
 			ID: c.ID, Members: host.Members(c.nodes()), Cluster: b.identity.get().Cluster, Partition: p.id, Incarnation: t.Incarnation,
 			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition),
@@ -341,3 +342,8 @@ func (p *partition) Observe(e observe.Event) {
 	}
 	p.b.trace.observe(p, &e)
 }
+
+// ObserveJournal implements observe.JournalSink.
+func (p *partition) ObserveJournal(e observe.Event) { p.b.trace.observe(p, &e) }
+
+func (p *partition) answered(q *op.Request, a *replica.Answer) { p.b.trace.reply(p, q, a) }

@@ -103,6 +103,7 @@ func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Resu
 	case intent.Code != op.OK:
 		return refusal(intent.Code), nil
 	}
+	b.trace.intend(p, intent.Generation) // the plane answers before the partition follows its metadata
 	wait := &op.Request{Kind: op.Purge, Intent: intent.Generation, Incarnation: req.Incarnation}
 	if p.topic.design.Agrees() {
 		// If the request has no condition, the leader takes the intent from it. Only the metadata

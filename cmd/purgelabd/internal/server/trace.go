@@ -6,18 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 	"purgelab/traces"
-)
-
-const (
-	// maxTraceEvents bounds the memory of the trace writer, which remembers every commit.
-	maxTraceEvents = 1_000_000
-	// maxTraceAge keeps the time of an event within the integers of TLC.
-	maxTraceAge = 24 * 24 * time.Hour
 )
 
 // tracer records the steps of this node's replicas of one topic, for validation against the TLA+
@@ -26,17 +20,18 @@ const (
 // would need another node's events. That is safe, because any prefix of a valid trace is valid.
 //
 // The trace ends with a warning when a replica fails, rejoins, needs a snapshot or changes
-// incarnation, and after a million events or 24 days. In a cluster, reset-record topics are not traced. After a kill, a restart with the same --trace
+// incarnation, at a request whose offset or sequence exceeds the integers of TLC, and after a million events
+// or 24 days. In a cluster, reset-record topics are not traced. After a kill, a restart with the same --trace
 // continues the trace. That is not possible after a reboot, or with the storage memory:.
 type tracer struct {
 	cfg   *Config
 	file  *TraceFile            // cfg.Trace, if it is one
 	topic atomic.Pointer[topic] // nil before the trace begins and after it ends
 
-	mu     sync.Mutex
-	writer *traces.Writer // nil before the trace begins
-	began  time.Time
-	events int
+	mu         sync.Mutex
+	writer     *traces.Writer // nil before the trace begins
+	began      time.Time
+	partitions []tracedPartition
 }
 
 // check returns an error if the configured trace file already holds a trace that this node must not
@@ -83,14 +78,17 @@ func (t *tracer) begin(of *topic, fresh bool) {
 	t.cfg.Logger.Info("tracing a topic", "topic", of.name)
 }
 
-// resume continues the trace that a killed server process left. It first appends a crash event for
-// each partition, which that process could not record.
+// resume continues the trace that a killed server process left. It first appends what that process could
+// not record: the writes that it left unanswered, and a crash event for each partition.
 func (t *tracer) resume(previous *traces.Trace) {
-	t.writer, t.events = traces.ContinueWriter(t.cfg.Trace, previous), len(previous.Lines)
+	t.writer = traces.ContinueWriter(t.cfg.Trace, previous)
+	t.partitions = make([]tracedPartition, previous.Header.Partitions)
 	var last int64
-	if t.events > 0 {
-		last = previous.Lines[t.events-1].Time
+	for _, l := range previous.Lines {
+		t.partitions[l.Partition].follow(&l.Event)
+		last = l.Time
 	}
+	t.giveUp(everyPartition)
 	t.began = time.Now().Add(-time.Duration(last) * time.Millisecond)
 	for p := range previous.Header.Partitions {
 		t.writer.Observe(observe.Event{Time: last, Replica: t.cfg.ID, Partition: op.Partition(p), Action: traces.ProcessCrash})
@@ -99,6 +97,7 @@ func (t *tracer) resume(previous *traces.Trace) {
 
 func (t *tracer) writeHeader(of *topic) {
 	h := traces.Header{
+		Version: traces.RequestVersion, Sessions: host.Sessions,
 		Design: of.design.String(), Replicas: t.cfg.nodes(), Partitions: max(1, len(of.partitions)),
 		Messages: of.policy.Messages.String(), Bookmarks: of.policy.Bookmarks.String(),
 		Buffered: true, // package node buffers writes in the process
@@ -106,44 +105,26 @@ func (t *tracer) writeHeader(of *topic) {
 	if t.cfg.Store != nil && of.design != replica.ResetRecord {
 		h.Stores = []int{t.cfg.ID}
 	}
-	t.writer = traces.NewWriter(t.cfg.Trace, h)
-}
-
-func (t *tracer) observe(p *partition, e *observe.Event) {
-	if t.topic.Load() != p.topic {
-		return
+	for _, id := range host.Members(h.Replicas) {
+		if id != t.cfg.ID {
+			h.Unrecorded = append(h.Unrecorded, id)
+		}
 	}
-	switch {
-	case e.Incarnation != 0 || e.Action == traces.Rejoin || e.Action == traces.StageManifest:
-		t.end(p.topic, "a replica takes its state from another node or incarnation")
-	case e.Action == traces.BecomeLeader && t.cfg.nodes() > 1:
-		// Skip the event: a trace must have the elections of all terms or of none, and this node
-		// sees only its own.
-	case !t.write(p, *e):
-		t.end(p.topic, "it has reached its maximum length or cannot be written")
-	}
-}
-
-// write appends an event to the trace. It returns false if the trace has reached its size or age
-// limit, or the write fails.
-func (t *tracer) write(p *partition, e observe.Event) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	age := time.Since(t.began)
-	if t.events >= maxTraceEvents || age > maxTraceAge {
-		return false
-	}
-	e.Time, e.Partition = age.Milliseconds(), op.Partition(p.index)
-	t.writer.Observe(e)
-	t.events++
-	return t.writer.Close() == nil // flushes, so that a killed process loses no event
+	t.writer, t.partitions = traces.NewWriter(t.cfg.Trace, h), make([]tracedPartition, h.Partitions)
 }
 
 // end stops tracing if the given topic is the one being traced.
 func (t *tracer) end(of *topic, reason string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.endLocked(of, reason)
+}
+
+func (t *tracer) endLocked(of *topic, reason string) {
 	if t.topic.CompareAndSwap(of, nil) {
 		t.cfg.Logger.Warn("the trace ends here", "reason", reason)
-		if err := t.release(); err != nil {
+		t.giveUp(everyPartition)
+		if err := errors.Join(t.writer.Close(), t.release()); err != nil {
 			t.cfg.Logger.Warn("cannot mark the trace as ended", "error", err)
 		}
 	}
@@ -168,5 +149,7 @@ func (t *tracer) close() error {
 		t.cfg.Logger.Warn("the trace is empty, because no topic that can be traced was created while the node ran")
 		t.writeHeader(&topic{design: t.cfg.Design, policy: t.cfg.Policy})
 	}
+	t.topic.Store(nil)
+	t.giveUp(everyPartition)
 	return errors.Join(t.writer.Close(), t.release())
 }
