@@ -55,6 +55,7 @@ type mutant struct {
 	name   string
 	in     *text // the original trace; the change is at line at
 	at     int
+	with   int // the later line of a swap
 }
 
 // A text is a trace as raw lines and as decoded JSON objects.
@@ -171,7 +172,7 @@ func (x *text) order(t *testing.T, r *rand.Rand) mutant {
 		lines[j], errB = json.Marshal(a)
 		require.NoError(t, errors.Join(errA, errB))
 		m := x.mutant("order", fmt.Sprintf("%s, %s", a["action"], b["action"]), i, lines)
-		m.change = fmt.Sprintf("%s <-> %s", x.lines[i], x.lines[j])
+		m.with, m.change = j, fmt.Sprintf("%s <-> %s", x.lines[i], x.lines[j])
 		return m
 	}
 }
@@ -188,12 +189,11 @@ func TestMutations(t *testing.T) {
 	draws := func(kind uint64, change func(*text, *rand.Rand) mutant) func() mutant {
 		r := rand.New(rand.NewPCG(1, kind))
 		return func() mutant {
-			for {
-				// Only a majority's fsyncs matter, so most are redundant. TestJournalsAreChecked changes the others.
-				if m := change(&texts[r.IntN(len(texts))], r); !strings.Contains(m.what, string(observe.JournalSync)) {
-					return m
-				}
+			m := change(&texts[r.IntN(len(texts))], r)
+			if strings.Contains(m.what, string(observe.JournalSync)) {
+				m.of += ofFsync
 			}
+			return m
 		}
 	}
 	field := draws(0, func(x *text, r *rand.Rand) mutant { return x.field(t, r) })

@@ -28,8 +28,11 @@ var unnoticed = []struct {
 }{
 	{"field", "*", "t", "only the order of times is checked", nil},
 	{"field", "Commit", "term kind key offset count request", "the changed request has the same outcome, and terms only must not decrease", nil},
+	{"field", "Commit", "replica", "any replica in that state may be the first to report an op that can wait", nil},
+	{"field", "PurgeBegin", "replica", "both replicas lose their disks before the next step", next(observe.PowerLoss)},
 	{"field", "Answer", "count", "a poll may return fewer records than exist, from anywhere in range", nil},
 	{"field", "Answer", "key offset kind partition", "the result is another valid reply for the replica's offsets and bookmarks", nil},
+	{"field", "Reply NoReply", "replica", "any replica may answer a committed op", nil},
 	{"field", "Checkpoint Compact", "op replica", "any applied op may be checkpointed, and any checkpointed op compacted", nil},
 	{"field", "Reclaim", "gen offset replica", "the file that is named instead is obsolete too", nil},
 	{"field", "OfferTransfer StageManifest CommitInstall", "term count kind key", "the specification omits the terms, directories and sizes of a transfer", nil},
@@ -40,10 +43,15 @@ var unnoticed = []struct {
 	{"event lost" + corrected, "Serve", "", "serving is optional; leading and answering are validated at the group level", nil},
 	{"event lost" + corrected, "BecomeLeader", "", "the first leader may lead from the start", (*mutant).first},
 	{"event lost" + corrected, "ChangeMembers", "", "another replica reports the same change", (*mutant).reportedTwice},
+	{"event lost" + corrected, "OfferTransfer", "", "the same snapshot is offered again", (*mutant).repeated},
 	{"event lost" + corrected, "PowerLoss", "", "BeginSequence implies the power loss", next(observe.BeginSequence)},
 	{"event lost" + corrected, "StageState CommitInstall CopyState", "", "the next boot implies the step", next(observe.Boot)},
 	{"event lost" + corrected, "Materialize Commit Journal PurgeBegin PurgeSwitch PurgeComplete Boot Joined ChangeMembers NewIncarnation StageManifest", "",
 		"a crash, or the end of the run, may come before a step is reported", next("", observe.ProcessCrash, observe.PowerLoss)},
+	{"field" + ofFsync, "JournalSync", "t op term replica partition incarnation", "every commit still has the fsyncs that it needs", (*mutant).keepsMajorities},
+	{"event lost" + corrected + ofFsync, "JournalSync", "", "every commit still has the fsyncs that it needs", (*mutant).keepsMajorities},
+	{"order" + ofFsync, "*", "", "the steps keep their order, and every commit its fsyncs", (*mutant).movesNoStep},
+	{"order", "*", "", "a reply moves, and the steps keep their order", (*mutant).movesNoStep},
 	{prefix, "trace", "", "a prefix of a valid trace is valid", nil},
 	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither event changes the state, and both report the same state", nil},
 }
@@ -74,6 +82,12 @@ func (m *mutant) reportedTwice() bool {
 	})
 }
 
+// repeated reports whether a later event has the same action and op.
+func (m *mutant) repeated() bool {
+	is := m.in.said[m.at]
+	return slices.ContainsFunc(m.in.said[m.at+1:], func(e map[string]any) bool { return e["action"] == is["action"] && e["op"] == is["op"] })
+}
+
 // why returns the index of the row in the table unnoticed that excuses this mutation, or -1.
 func (m *mutant) why() int {
 	actions, field, _ := strings.Cut(m.what, ".")
@@ -85,7 +99,7 @@ func (m *mutant) why() int {
 		if u.holds != nil && !u.holds(m) {
 			continue
 		}
-		if u.of != "field" || u.fields == "*" || slices.Contains(strings.Fields(u.fields), field) {
+		if field == "" || u.fields == "*" || slices.Contains(strings.Fields(u.fields), field) {
 			return i
 		}
 	}
