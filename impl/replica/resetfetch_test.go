@@ -87,6 +87,29 @@ func newResetBehind(t *testing.T) (c *cluster, id int) {
 	return c, id
 }
 
+// The leader's second purge does not wait for an op that its first has overtaken, if only a follower with a snapshot could
+// commit that op. That follower has purged twice, and refuses a snapshot until the leader has too.
+func TestResetRecordGoesOnForAFollowerThatHasPurgedFurther(t *testing.T) {
+	c, behind := newResetBehind(t)
+	lead := c.leader()
+	c.crash(6-lead-behind, false)
+	c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{"uncommitted"}})
+	for _, id := range []int{behind, lead} {
+		for g := op.Generation(1); g <= 2; g++ {
+			for work := true; work; {
+				work = c.step(id, Input{Work: true})
+			}
+			c.step(id, Input{Intents: []Intent{{Generation: g}}})
+		}
+		for work := true; work; {
+			work = c.step(id, Input{Work: true})
+		}
+	}
+	require.EqualValues(t, 2, c.replicas[behind-1].View().Facts.Generation)
+	require.EqualValues(t, 1, c.replicas[lead-1].View().Facts.Generation)
+	c.reach("the leader's second purge", func() bool { return c.replicas[lead-1].View().Facts.Generation == 2 })
+}
+
 // A replica that has already purged refuses a snapshot of the previous generation. It accepts one
 // after the others have purged too.
 func TestResetRecordTakesNoOlderGeneration(t *testing.T) {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,6 +41,25 @@ func TestAloneWithADamagedState(t *testing.T) {
 		} else {
 			require.NoError(t, err)
 			require.ErrorAs(t, c.replicas[0].Report().Suspect, &unclean)
+		}
+	}
+}
+
+// Whichever look at the damaged file meets a disk error, a sole replica reports that error or the damage.
+func TestAloneNamesItsDamageDespiteADiskError(t *testing.T) {
+	const damaged = "p0/gen-3/checkpoint"
+	for nth := 1; nth <= 6; nth++ {
+		c := newClusterOf(t, 1, func(cfg *Config) { compacting(cfg); cfg.Policy = allReplicated })
+		c.elect()
+		c.history(30, 3)
+		c.history(12, 0)
+		c.crash(1, true)
+		require.NoError(t, c.disks[0].Rot(damaged, 90, 1))
+		fail := faultfs.New(faultfs.FailBefore)
+		fail.Op, fail.Path, fail.Nth = "open", damaged, nth
+		c.faults[0] = faultfs.NewSet(fail)
+		if err := c.boot(1); !errors.Is(err, faultfs.ErrInjected) {
+			require.ErrorIs(t, err, corrupt.ErrCorrupt, "open number %d fails", nth)
 		}
 	}
 }
