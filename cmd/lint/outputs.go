@@ -20,7 +20,7 @@ var ownFiles = []string{
 	// Data directories and simulated disks.
 	"cmd/purgelabd/...", "impl/...",
 	// Support for tests.
-	"cmd/internal/testsuite", "internal/doctest", "internal/suite",
+	"cmd/internal/testsuite", "internal/doctest", "internal/overlay", "internal/suite",
 	// Temporary directories that another function has made, and caches.
 	"linearizability/probe/internal/adapter/...", "linearizability/probe/internal/fault/...",
 	"linearizability/probe/internal/play/live/pool.go", "linearizability/probe/logtest", "linearizability/selfcheck/guards",
