@@ -52,7 +52,7 @@ func OnRealFiles(c replica.Config) replica.Config {
 
 // Buffered wraps fs so that appends to segment files and bookmark logs wait in memory, up to that many
 // bytes for each file. The journal can rebuild such files after a crash.
-func Buffered(fs vfs.FS, bytes int) vfs.FS {
+func Buffered(fs vfs.FS, bytes int) *gatherfs.Buffers {
 	return gatherfs.New(fs, bytes, func(file string) bool {
 		name := path.Base(file)
 		return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")

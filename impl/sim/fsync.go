@@ -20,11 +20,15 @@ func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 	})
 }
 
-// buffered wraps fs so that appends to segment files and bookmark logs are buffered in process
-// memory, as they are in the real server. It returns fs itself if Options.WriteBuffer is 0.
-func (o *Options) buffered(fs vfs.FS) vfs.FS {
-	if o.WriteBuffer == 0 {
+// buffered wraps the file system of m's replica h, so that appends to segment files and bookmark logs are buffered in
+// process memory, as they are in the real server. It returns fs itself if Options.WriteBuffer is 0.
+func (c *Cluster) buffered(m *machine, h int, fs vfs.FS) vfs.FS {
+	if c.o.WriteBuffer == 0 {
 		return fs
 	}
-	return host.Buffered(fs, o.WriteBuffer)
+	buffers := host.Buffered(fs, c.o.WriteBuffer)
+	if w, ok := m.Disk.Witness().(BufferWitness); ok {
+		buffers.SetWitnesses(w.Buffers(m.Disk, h))
+	}
+	return buffers
 }

@@ -228,7 +228,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 func (c *Cluster) bootConfig(m *machine, h int) replica.Config {
 	s, at := &m.members[h], c.runningShard(m, h)
 	cfg := c.config(m, at)
-	cfg.FS, cfg.SyncBeside = c.o.buffered(cfg.FS), c.o.SyncBeside
+	cfg.FS, cfg.SyncBeside = c.buffered(m, h, cfg.FS), c.o.SyncBeside
 	if c.o.RareProbes {
 		s.files = &handles{FS: cfg.FS}
 		cfg.FS = s.files

@@ -1,9 +1,18 @@
 package sim
 
-import "purgelab/impl/vfs/crashfs"
+import (
+	"purgelab/impl/vfs/crashfs"
+	"purgelab/impl/vfs/gatherfs"
+)
 
 // A Witness follows the disks of a run. It is called once for each machine, before that is formatted.
 type Witness func(c *Cluster, machine int) crashfs.Witness
+
+// A BufferWitness is the witness of a disk that also follows the write buffers above it.
+type BufferWitness interface {
+	// Buffers is called whenever the replica of a partition boots. The result gives a witness to each of its buffered files.
+	Buffers(below *crashfs.Disk, partition int) func(path string) gatherfs.Witness
+}
 
 func (c *Cluster) addWitness(m *machine) {
 	if c.o.Witness != nil {

@@ -38,7 +38,8 @@ func FindLostWrites(ctx context.Context, s Settings, rec *Record) (*lostwrite.Re
 	if err := s.Draw(); err != nil {
 		return nil, err
 	}
-	mayDrop := rec.Effects.PowerLosses+rec.Faults[faults.DiskFault]+s.tuning()["power-probes"]+s.tuning()["rare-probes"] > 0
+	tune := s.tuning()
+	mayDrop := rec.Effects.PowerLosses+rec.Faults[faults.DiskFault]+tune["power-probes"]+tune["rare-probes"]+tune["write-buffer"] > 0
 	if first == nil && property != check.Property || !mayDrop {
 		return nil, nil
 	}

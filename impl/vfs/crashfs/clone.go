@@ -68,7 +68,7 @@ func (d *Disk) copyNodes(all []*node, adjust func(original, copied *node)) *Disk
 	c.root = nodes[d.root]
 	c.visit = d.visit
 	if d.witness != nil {
-		c.witness = d.witness.Copied()
+		c.witness = d.witness.Copied(c)
 	}
 	return c
 }

@@ -140,6 +140,9 @@ func (d *Disk) Calls() []Call { return d.calls }
 func (d *Disk) ProcessCrash() {
 	d.boot++
 	d.crashed = false
+	if d.witness != nil {
+		d.witness.Drops(d, Exit)
+	}
 }
 
 // before runs at the start of every mutating disk call, and asks the crash hook whether to crash

@@ -7,8 +7,8 @@ type Witness interface {
 	Called(Call) Origin
 	// Drops announces that unsynced changes are about to be dropped.
 	Drops(*Disk, Cause)
-	// Copied returns the witness of a new copy of the disk.
-	Copied() Witness
+	// Copied returns the witness of a new copy of the disk, and may change that copy.
+	Copied(*Disk) Witness
 }
 
 // Cause is the reason why a disk drops changes.
@@ -19,6 +19,8 @@ const (
 	Outage Cause = iota
 	// Eviction drops the changes of one file after its failed fsync.
 	Eviction
+	// Exit is the end of the process, which also precedes an Outage. It drops only what the process holds in memory.
+	Exit
 )
 
 // The values of Call.Op that only a Witness sees.
@@ -40,6 +42,19 @@ const Metadata = -1
 // SetWitness makes w follow the disk from now on. It takes the place of SetOrigin.
 func (d *Disk) SetWitness(w Witness) { d.witness = w }
 
+// Witness returns the disk's witness, or nil.
+func (d *Disk) Witness() Witness { return d.witness }
+
+// WriteInode lets a witness make an unsynced write that passes no hook, even on a crashed machine. It does nothing if no
+// power loss could bring the file back.
+func (d *Disk) WriteInode(inode uint64, p []byte, off int64, origin Origin) {
+	for _, n := range d.reachable() {
+		if n.id == inode {
+			n.write(p, off, origin)
+		}
+	}
+}
+
 func (d *Disk) announce(c Call) {
 	if d.witness != nil {
 		d.origin = d.witness.Called(c)
@@ -48,8 +63,7 @@ func (d *Disk) announce(c Call) {
 
 // cutPower begins every kind of power loss.
 func (d *Disk) cutPower() {
-	d.boot++
-	d.crashed = false
+	d.ProcessCrash()
 	if d.witness != nil {
 		d.witness.Drops(d, Outage)
 	}

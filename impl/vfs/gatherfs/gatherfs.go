@@ -15,22 +15,25 @@ import (
 	"purgelab/impl/vfs"
 )
 
-type gathering struct {
+// Buffers is a file system with write buffers.
+type Buffers struct {
 	vfs.FS
 	limit int
 	which func(path string) bool
 	open  map[string][]*file
 	last  *file // the file that was created last, or nil
+
+	witnessOf func(path string) Witness // or nil
 }
 
 // New returns a file system that buffers up to limit appended bytes for each open file, if
 // which(path) is true. Only one handle of a file may write at a time.
-func New(fs vfs.FS, limit int, which func(path string) bool) vfs.FS {
-	return &gathering{fs, limit, which, map[string][]*file{}, nil}
+func New(fs vfs.FS, limit int, which func(path string) bool) *Buffers {
+	return &Buffers{FS: fs, limit: limit, which: which, open: map[string][]*file{}}
 }
 
 // Create implements vfs.FS.
-func (g *gathering) Create(label vfs.Label, path string) (vfs.File, error) {
+func (g *Buffers) Create(label vfs.Label, path string) (vfs.File, error) {
 	h, err := g.FS.Create(label, path)
 	if err != nil || !g.which(path) {
 		return h, err
@@ -43,7 +46,7 @@ func (g *gathering) Create(label vfs.Label, path string) (vfs.File, error) {
 }
 
 // Open implements vfs.FS.
-func (g *gathering) Open(path string) (vfs.File, error) {
+func (g *Buffers) Open(path string) (vfs.File, error) {
 	for _, f := range g.open[path] {
 		if err := f.flush("gather.open"); err != nil {
 			return nil, err
@@ -61,8 +64,11 @@ func (g *gathering) Open(path string) (vfs.File, error) {
 	return g.add(path, h, size), nil
 }
 
-func (g *gathering) add(path string, h vfs.File, size int64) *file {
+func (g *Buffers) add(path string, h vfs.File, size int64) *file {
 	f := &file{File: h, g: g, path: path, at: size}
+	if g.witnessOf != nil {
+		f.witness = g.witnessOf(path)
+	}
 	g.open[path] = append(g.open[path], f)
 	return f
 }
@@ -70,17 +76,22 @@ func (g *gathering) add(path string, h vfs.File, size int64) *file {
 // file is an open file with its buffer of appended bytes.
 type file struct {
 	vfs.File
-	g      *gathering
+	g      *Buffers
 	path   string
 	at     int64 // where buf begins; the file itself ends there
 	buf    []byte
 	failed error
+
+	witness Witness // or nil
 }
 
 // WriteAt implements vfs.File.
 func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 	if off == f.at+int64(len(f.buf)) && f.failed == nil && len(p) < f.g.limit {
 		f.buf = append(f.buf, p...)
+		if f.witness != nil {
+			f.witness.Buffered(label, p, off)
+		}
 		if len(f.buf) >= f.g.limit {
 			if err := f.flush(label); err != nil {
 				return 0, err
@@ -107,6 +118,9 @@ func (f *file) flush(label vfs.Label) error {
 	}
 	f.at += int64(len(f.buf))
 	f.buf = f.buf[:0]
+	if f.witness != nil {
+		f.witness.Flushed()
+	}
 	return nil
 }
 

@@ -8,11 +8,12 @@
 // real disk is therefore tried under several timings, and is blamed only if the failure is gone under all of them, and
 // shows under most if the changes are dropped.
 //
-// An eviction from the page cache after a failed fsync counts as a power loss.
-// The search does not cover a write buffer that a process crash loses, or a machine's message store.
+// An eviction from the page cache after a failed fsync counts as a power loss, and so does the loss of a process's write
+// buffers. The search does not cover a machine's message store.
 //
 //	find.go      the search
 //	recorder.go  one repetition: its disk calls and power losses
+//	buffers.go   appends that wait in a write buffer
 //	site.go      a call's place in the source
 //	syncs.go     the fsyncs that cover like changes
 //	report.go    the result, in the words of package powerloss

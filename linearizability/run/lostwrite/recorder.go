@@ -23,11 +23,11 @@ type recorder struct {
 	losses  []*loss
 	current *loss
 	syncs   syncs
-	kinds   map[stack]kind // see kindOf
+	files   map[stack]string // see kindOf
 }
 
 func newRecorder(s *Search) *recorder {
-	return &recorder{search: s, syncs: syncs{}, kinds: map[stack]kind{}}
+	return &recorder{search: s, syncs: syncs{}, files: map[stack]string{}}
 }
 
 // An experiment lets the changes of some calls survive one power loss, and all changes survive the later ones.
@@ -37,7 +37,7 @@ type experiment struct {
 	timing int          // the argument of sim.Cluster.Jitter at that power loss
 }
 
-// A call is one mutating disk call. In an experiment it has only its number.
+// A call is one mutating disk call, or an append to a write buffer. In an experiment it has only its number.
 type call struct {
 	crashfs.Call
 	recorder *recorder
@@ -47,13 +47,17 @@ type call struct {
 	previous *call // on the same disk
 	// failedSync is the failed fsync that has doomed its changes, or nil.
 	failedSync *call
+	// buffered is set if it is an append to a write buffer, and flushes holds the appends that it writes out.
+	buffered bool
+	flushes  []*call
 }
 
-// A loss is one power loss, or one eviction after a failed fsync.
+// A loss is one power loss, one eviction after a failed fsync, or one loss of write buffers.
 type loss struct {
 	number, replica int
 	at              int64
-	trial, evicted  bool
+	trial           bool
+	cause           crashfs.Cause
 	last            *call // of its disk
 	unsynced        map[*call][]crashfs.Unsynced
 	dropped         map[*call][]int64 // see powerfs.Witnessed
@@ -79,16 +83,25 @@ type disk struct {
 	last    *call
 	// unsynced holds the calls that an fsync of each file or directory would make durable.
 	unsynced map[string][]*call
+	buffers  []*buffer // those that are not empty
 }
 
 // Called implements crashfs.Witness.
 func (d *disk) Called(made crashfs.Call) crashfs.Origin {
+	c := d.newCall(made)
+	c.flushes = d.flushedBy(made)
+	if d.experiment == nil {
+		d.follow(c)
+	}
+	return c
+}
+
+func (d *disk) newCall(made crashfs.Call) *call {
 	d.calls++
 	c := &call{recorder: d.recorder, number: d.calls}
 	if d.experiment == nil {
 		c.Call, c.at, c.stack, c.previous = made, d.now(), callers(), d.last
 		d.last = c
-		d.follow(c)
 	}
 	return c
 }
@@ -99,7 +112,12 @@ func (d *disk) follow(c *call) {
 	switch c.Op {
 	case "sync", "syncdir":
 		for _, change := range d.unsynced[c.Path] {
-			d.syncs.add(d.kindOf(change), c)
+			if len(change.flushes) == 0 {
+				d.syncs.add(d.kindOf(change), c)
+			}
+			for _, w := range change.flushes {
+				d.syncs.add(d.kindOf(w), c)
+			}
 		}
 		delete(d.unsynced, c.Path)
 	case crashfs.FailedSync, crashfs.FailedSyncDir:
@@ -124,42 +142,55 @@ func (d *disk) follow(c *call) {
 }
 
 // Copied implements crashfs.Witness.
-func (d *disk) Copied() crashfs.Witness {
+func (d *disk) Copied(to *crashfs.Disk) crashfs.Witness {
 	copied := *d
 	copied.trial, copied.unsynced = true, make(map[string][]*call, len(d.unsynced))
 	for path, calls := range d.unsynced {
 		copied.unsynced[path] = slices.Clip(calls)
 	}
+	copied.loseBuffers(to) // the copy has no process
 	return &copied
 }
 
 // Drops implements crashfs.Witness.
 func (d *disk) Drops(before *crashfs.Disk, cause crashfs.Cause) {
+	switch cause {
+	case crashfs.Exit:
+		d.loseBuffers(before)
+		return
+	case crashfs.Outage:
+		clear(d.unsynced)
+	}
+	d.current = d.beginLoss(cause)
+	if d.current == nil {
+		return
+	}
+	for _, part := range before.Unsynced() {
+		if c, ok := part.Origin.(*call); ok {
+			d.current.unsynced[c] = append(d.current.unsynced[c], part)
+		}
+	}
+}
+
+// beginLoss counts a loss. It returns nil in an experiment, and for a loss that cannot have caused the failure.
+func (d *disk) beginLoss(cause crashfs.Cause) *loss {
 	d.outages++
 	if e := d.experiment; e != nil {
 		if d.outages == e.loss {
 			d.cluster.Jitter(e.timing)
 		}
-		return
+		return nil
 	}
-	if cause == crashfs.Outage {
-		clear(d.unsynced)
-	}
-	d.current = nil
 	// A trial recovery is judged at once.
 	if s := d.search; d.now() > s.At || d.trial && (d.now() != s.At || s.Replica != 0 && d.replica != s.Replica) {
-		return
+		return nil
 	}
 	l := &loss{
-		number: d.outages, replica: d.replica, at: d.now(), trial: d.trial, evicted: cause == crashfs.Eviction, last: d.last,
+		number: d.outages, replica: d.replica, at: d.now(), trial: d.trial, cause: cause, last: d.last,
 		unsynced: map[*call][]crashfs.Unsynced{}, dropped: map[*call][]int64{},
 	}
-	for _, part := range before.Unsynced() {
-		if c, ok := part.Origin.(*call); ok {
-			l.unsynced[c] = append(l.unsynced[c], part)
-		}
-	}
-	d.current, d.losses = l, append(d.losses, l)
+	d.losses = append(d.losses, l)
+	return l
 }
 
 // Survives implements crashfs.Origin.

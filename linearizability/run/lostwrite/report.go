@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors/driver/powerloss"
 )
@@ -19,6 +20,8 @@ type Report struct {
 	Trial   bool  `json:"trial,omitempty"`
 	// Evicted is set if no power loss has dropped the changes, but the page cache, after a failed fsync.
 	Evicted bool `json:"evicted,omitempty"`
+	// InBuffer is set if the changes have never reached the disk, but were lost with the write buffers of the process.
+	InBuffer bool `json:"inBuffer,omitempty"`
 	// Dropped holds the first of the needed changes, and More counts the rest.
 	Dropped []Change `json:"dropped"`
 	More    int      `json:"more,omitempty"`
@@ -82,23 +85,28 @@ func (r *recorder) report(l *loss, needed []*call, correct syncs) *Report {
 	if len(account.Lost) == 0 {
 		return nil
 	}
-	out := &Report{Replica: l.replica, At: l.at, Trial: l.trial, Evicted: l.evicted, More: max(len(account.Lost)-maxDropped, 0)}
-	var shown []*call
+	out := &Report{
+		Replica: l.replica, At: l.at, Trial: l.trial, Evicted: l.cause == crashfs.Eviction, InBuffer: l.cause == crashfs.Exit,
+		More: max(len(account.Lost)-maxDropped, 0),
+	}
+	var shown, authors []*call
 	for _, lost := range account.Lost[:len(account.Lost)-out.More] {
 		c := byNumber[lost.Number]
-		shown, out.Dropped = append(shown, c), append(out.Dropped, Change{lost.Text, c.at, c.site()})
+		author := l.author(c)
+		shown, authors = append(shown, c), append(authors, author)
+		out.Dropped = append(out.Dropped, Change{lost.Text, author.at, author.site()})
 		if c.failedSync != nil && !slices.ContainsFunc(shown[:len(shown)-1], func(x *call) bool { return x.failedSync == c.failedSync }) {
 			text := "a successful fsync of " + c.failedSync.Path + ", for which no later one makes up"
-			out.Missing = append(out.Missing, Fsync{Text: text, After: c.site(), Site: new(c.failedSync.site()), Seen: Failed})
+			out.Missing = append(out.Missing, Fsync{Text: text, After: author.site(), Site: new(c.failedSync.site()), Seen: Failed})
 		}
 	}
 	for i, text := range account.Missing[:min(len(account.Missing), maxDropped)] {
-		c := byNumber[account.MissingAfter[i]]
+		c := l.author(byNumber[account.MissingAfter[i]])
 		f := Fsync{Text: text, After: c.site()}
 		f.Site, f.Seen = r.usualSync(c, correct)
 		out.Missing = append(out.Missing, f)
 	}
-	out.Calls = l.callsAround(shown)
+	out.Calls = l.callsAround(authors)
 	return out
 }
 
@@ -119,6 +127,9 @@ func (l *loss) callsAround(dropped []*call) (out []Call) {
 			continue
 		}
 		text := strings.TrimPrefix(c.Call.String(), string(c.Label)+" ")
+		if c.buffered {
+			text = "buffered " + text
+		}
 		out = append(out, Call{At: c.at, Text: text, Site: c.site(), Dropped: slices.Contains(dropped, c), Omitted: omitted})
 		omitted = 0
 	}
@@ -136,6 +147,10 @@ func (r *Report) Event() string {
 	switch {
 	case r.Evicted:
 		return fmt.Sprintf("an eviction from the page cache of replica %d", r.Replica)
+	case r.InBuffer && r.Trial:
+		return fmt.Sprintf("the loss of the write buffers in a trial recovery of replica %d", r.Replica)
+	case r.InBuffer:
+		return fmt.Sprintf("the loss of the write buffers in a crash of replica %d", r.Replica)
 	case r.Trial:
 		return fmt.Sprintf("a power loss of a copy of the disk of replica %d", r.Replica)
 	}

@@ -23,7 +23,7 @@ type Site struct {
 	Label string `json:"label,omitempty"`
 	// Stack holds the line of the call, and then those of its callers. It is empty if the simulator has made the call.
 	Stack []Frame `json:"stack,omitempty"`
-	// Buffered is set if the call has passed through a write buffer. Stack is then that of the call that emptied the buffer.
+	// Buffered is set if the call has appended to a write buffer.
 	Buffered bool `json:"buffered,omitempty"`
 }
 
@@ -31,11 +31,11 @@ func (s Site) String() string {
 	if len(s.Stack) == 0 {
 		return s.Label
 	}
-	at := "at "
+	text := strings.TrimPrefix(s.Label+", at "+s.Stack[0].String(), ", ")
 	if s.Buffered {
-		at = "buffered, and written out at "
+		text += ", through a write buffer"
 	}
-	return strings.TrimPrefix(s.Label+", "+at+s.Stack[0].String(), ", ")
+	return text
 }
 
 // Callers names the rest of the stack, or is empty.
@@ -54,7 +54,7 @@ const maxFrames = 4
 type stack [20]uintptr
 
 func callers() (s stack) {
-	runtime.Callers(3, s[:])
+	runtime.Callers(4, s[:])
 	return s
 }
 
@@ -72,14 +72,13 @@ func passesOn(file string) bool {
 }
 
 func (c *call) site() Site {
-	s := Site{Label: string(c.Label)}
+	s := Site{Label: string(c.Label), Buffered: c.buffered}
 	frames := runtime.CallersFrames(slices.DeleteFunc(slices.Clone(c.stack[:]), func(pc uintptr) bool { return pc == 0 }))
 	for more := true; more && len(s.Stack) < maxFrames; {
 		var f runtime.Frame
 		f, more = frames.Next()
 		file := strings.TrimPrefix(f.File, root)
-		pkg, function, _ := strings.Cut(path.Base(f.Function), ".")
-		s.Buffered = s.Buffered || pkg == "gatherfs" && c.Op == "write"
+		_, function, _ := strings.Cut(path.Base(f.Function), ".")
 		if !passesOn(file) {
 			s.Stack = append(s.Stack, Frame{file, f.Line, strings.NewReplacer("(*", "", ")", "").Replace(function)})
 		}

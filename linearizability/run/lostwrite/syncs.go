@@ -8,28 +8,21 @@ import (
 
 // An fsync that was not called has no line. The report names only those that were seen to make a like change durable.
 
-// A kind holds what like changes share: the source file that makes them and, unless a write buffer has
-// replaced it, their label.
+// A kind holds what like changes share: the source file that makes them, and their label.
 type kind struct {
-	file     string
-	label    vfs.Label
-	buffered bool
+	file  string
+	label vfs.Label
 }
 
 func (r *recorder) kindOf(c *call) kind {
-	k, known := r.kinds[c.stack]
+	file, known := r.files[c.stack]
 	if !known {
-		s := c.site()
-		k.buffered = s.Buffered
-		if len(s.Stack) > 0 {
-			k.file = s.Stack[0].File
+		if frames := c.site().Stack; len(frames) > 0 {
+			file = frames[0].File
 		}
-		r.kinds[c.stack] = k
+		r.files[c.stack] = file
 	}
-	if !k.buffered {
-		k.label = c.Label
-	}
-	return k
+	return kind{file, c.Label}
 }
 
 // syncs holds the fsyncs that have made each kind of change durable.
