@@ -135,8 +135,9 @@ was not executed, 3 bad usage.`,
 			if err != nil && !interrupted(cmd.Context(), err) {
 				return queueError(err)
 			}
-			recordSweep(&cases, sum, time.Since(begin))
+			took := time.Since(begin)
 			pages := writePages(cmd, s, sum, validator)
+			recordSweep(&cases, sum, took)
 			if jsonWanted(cmd) {
 				err = sweepJSON(cmd.OutOrStdout(), sum, validator, pages)
 			} else {
@@ -341,7 +342,7 @@ func printGroup(b *bytes.Buffer, g *run.Group) {
 	r := &g.Cheapest
 	fmt.Fprintf(b, "%s: %s %s, shortest is seed %d\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Seed)
 	if r.Reason != "" {
-		fmt.Fprintf(b, "  %s\n", why(r.Property, r.Reason))
+		fmt.Fprintf(b, "  %s\n", rundir.Headline(r))
 	}
 	fmt.Fprintf(b, "  %s\n", r.Replay)
 	if r.Dir != "" {

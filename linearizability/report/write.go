@@ -156,7 +156,7 @@ func newRunView(r Run, l limits) runView {
 	v.Violations = slices.Clone(head(r.Violations, l.violations, "violations", &v.Omitted))
 	for i := range v.Violations {
 		x := &v.Violations[i]
-		x.Promise, x.Replay = sentence(cmp.Or(x.Promise, Promise(x.Property))), cmp.Or(x.Replay, r.Replay)
+		x.Promise, x.Replay = promiseOf(x), cmp.Or(x.Replay, r.Replay)
 		if n := len(x.Shown) - l.violations; n > 0 {
 			x.Shown = x.Shown[n:]
 			v.Omitted = append(v.Omitted, fmt.Sprintf("%s operations of violation %d", humanize.Comma(int64(n)), i+1))
@@ -202,7 +202,7 @@ func (v *pageView) render(limit int) ([]byte, error) {
 		"share":    share,
 		"groups":   groups,
 		"join":     strings.Join,
-		"headline": headline,
+		"headline": Headline,
 		"involved": involvedRows,
 		"spans":    spans,
 		"terms":    termsOf,
@@ -228,13 +228,16 @@ func sentence(s string) string {
 	return strings.TrimSuffix(s, ".") + "."
 }
 
-// headline states what went wrong. It keeps the case of the reason, which may begin with a name.
-func headline(v Violation) string {
+// Headline states what went wrong, as the page does in its first sentence. It keeps the case of the reason, which may
+// begin with a name.
+func Headline(v Violation) string {
 	if v.Finding != "" {
-		return strings.TrimSuffix(v.Promise, ".") + ", yet " + v.Finding + "."
+		return strings.TrimSuffix(promiseOf(&v), ".") + ", yet " + v.Finding + "."
 	}
 	return cmp.Or(v.Reason, v.Property+" is violated")
 }
+
+func promiseOf(v *Violation) string { return sentence(cmp.Or(v.Promise, Promise(v.Property))) }
 
 // involvedRow is a row of the table of a violation's operations.
 type involvedRow struct {

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/invariant"
 )
 
@@ -18,6 +20,23 @@ var predicate = regexp.MustCompile(`^(would|lost|has|is|sent|[a-z]+ed) `)
 
 // unclosedRemark matches the beginning of a remark in parentheses whose end has been cut off.
 var unclosedRemark = regexp.MustCompile(` \([^)]*$`)
+
+// Headline returns the sentence with which the page of a sweep's run states its failure. Without the run's directory, the
+// sentence names no lost write, and a history's violation is given by its reason. So is a run that is undecided.
+func Headline(f *run.Failure) string {
+	if f.Dir != "" {
+		if r, err := Read(f.Dir); err == nil {
+			for _, v := range r.violations() {
+				if v.Property == f.Property {
+					return report.Headline(v)
+				}
+			}
+		}
+	}
+	v := report.Violation{Property: f.Property, Reason: text.Reason(f.Property, f.Reason)}
+	v.Finding = finding(&v, f.Violation)
+	return report.Headline(v)
+}
 
 // finding says in one clause what was lost or returned. seen is nil unless an invariant has shown the violation.
 func finding(v *report.Violation, seen *invariant.Violation) string {

@@ -1,13 +1,34 @@
 package rundir
 
 import (
+	"html"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/invariant"
 )
+
+func TestHeadlineIsThatOfThePage(t *testing.T) {
+	sweep := &run.Sweep{Settings: run.Settings{Faults: "all", Ops: 100, Defect: "local-boundary"}, From: 6, To: 6, Out: t.TempDir()}
+	sum, err := sweep.Run(t.Context())
+	require.NoError(t, err)
+	require.Len(t, sum.Reds, 1)
+	failure := sum.Reds[0]
+	require.NoError(t, WriteReport(failure.Dir))
+	page, err := os.ReadFile(filepath.Join(failure.Dir, ReportFile))
+	require.NoError(t, err)
+
+	headline := Headline(&failure)
+	require.Contains(t, headline, ", yet ")
+	require.Contains(t, html.UnescapeString(string(page)), `<p class="headline">`+headline+"</p>")
+	failure.Dir = ""
+	require.Equal(t, headline, Headline(&failure))
+}
 
 func TestFindingIsOneClause(t *testing.T) {
 	const failure = "suspect: rebooted\nopen: corrupt"
