@@ -186,3 +186,13 @@ func Recover(err *error) {
 		*err = &PanicError{v, panicsite.Describe()}
 	}
 }
+
+// RecoverReplica is like Recover, but passes on a panic that no replica has raised.
+func RecoverReplica(err *error) {
+	if v := recover(); v != nil {
+		if !panicsite.InReplica() {
+			panic(v)
+		}
+		*err = &PanicError{v, panicsite.Describe()}
+	}
+}

@@ -79,6 +79,11 @@ func Explain(cause string) string {
 	return cause
 }
 
+// Disputes reports whether the cause with the given name can make a history non-linearizable.
+func Disputes(cause string) bool {
+	return slices.ContainsFunc(Causes, func(c *Cause) bool { return c.Name == cause && slices.Contains(c.Checks, HistoryCheck) })
+}
+
 // waiving returns the cause that waives a check, or nil.
 func waiving(check string) *Cause {
 	for _, c := range Causes {

@@ -206,7 +206,7 @@ func (w *partition) config(id int) replica.Config {
 	c := w.Nodes[id].Config(replica.Config{
 		Design: w.design, Variants: w.s.Variants, Policy: w.policy, Defects: w.defects,
 		Sessions: 64, CheckpointOps: w.s.Checkpoint, SegmentBytes: w.s.Segment, JournalBytes: w.s.Journal, Compact: replica.Compaction{Ops: w.s.Compact},
-		Rand: longestTimer(w.boots), Sink: sink{w, id, w.shard},
+		BookmarkSlack: w.s.Slack, Rand: longestTimer(w.boots), Sink: sink{w, id, w.shard},
 	})
 	if w.Plane != nil {
 		c.Base = host.Base(w.Planned(id))

@@ -113,11 +113,8 @@ func (r *Result) drive(on defect.Set) {
 	}
 	for i, step := range r.Scenario.Steps {
 		d.now = int64(i)
-		r.Answers = append(r.Answers, d.take(step.act))
+		r.addAnswer(d.take(step.act))
 		r.places = append(r.places, -1)
-		if r.Answers[i] != r.want(i) {
-			r.Differ = append(r.Differ, i)
-		}
 	}
 	stuck := d.settle()
 	if stuck == "" && r.Policy == (replica.Policy{}) { // acknowledged ops must also survive a power loss
@@ -133,11 +130,20 @@ func (r *Result) drive(on defect.Set) {
 // addViolations records what the checker of invariants has found.
 func (r *Result) addViolations(c *invariant.Checker) {
 	for _, v := range c.Violations() {
-		r.addViolation(v.Property, v.String())
+		if r.Scenario.CausesAllowed && v.Cause != "" {
+			r.waive(v.Property, v.String())
+			r.disputed = r.disputed || invariant.Disputes(v.Cause)
+		} else {
+			r.addViolation(v.Property, v.String())
+		}
 	}
 	for _, v := range c.Waived() {
-		r.Waived = append(r.Waived, verdict.Result{Verdict: verdict.Fail, Property: v.Property, Reason: v.String()})
+		r.waive(v.Property, v.String())
 	}
+}
+
+func (r *Result) waive(property, reason string) {
+	r.Waived = append(r.Waived, verdict.Result{Verdict: verdict.Fail, Property: property, Reason: reason})
 }
 
 // addViolation records the first violation of each property.

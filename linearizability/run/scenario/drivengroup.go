@@ -181,11 +181,8 @@ func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	}
 	for i, step := range r.Scenario.Steps {
 		d.now = int64(i) + 1
-		r.Answers = append(r.Answers, d.take(step.act))
+		r.addAnswer(d.take(step.act))
 		r.places = append(r.places, -1)
-		if r.Answers[i] != r.want(i) {
-			r.Differ = append(r.Differ, i)
-		}
 	}
 	d.now++
 	err = d.settle()

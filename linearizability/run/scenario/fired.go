@@ -16,6 +16,7 @@ func (w *partition) addRule(n *node, rule faultfs.Rule, line int) {
 	n.Faults.Add(rule)
 	n.rules = append(n.rules, armedRule{rule, line})
 	n.Faults.Hit = func(hit *faultfs.Error) {
+		w.watch.FaultHit(n.ID, hit.Label)
 		// A hit identifies its rule by value. Among equal rules, the oldest fires first.
 		for _, armed := range n.rules {
 			if armed.rule == hit.Rule && !w.fired[armed.line] {
@@ -33,12 +34,14 @@ func (w *partition) mend(n *node) string {
 	return ""
 }
 
-// unfired returns the indexes of the scenario steps whose injected fault never triggered. Such a step
-// is either "arm", which schedules a crash at a disk call, or "fault", which injects a disk fault.
+// injects reports whether a verb waits for a disk call: "arm" crashes the machine there, and "fault" spoils the call.
+func injects(verb string) bool { return verb == "arm" || verb == "fault" }
+
+// unfired returns the indexes of the steps whose fault had to fire, and has not.
 func (w *partition) unfired() []int {
 	var steps []int
 	for i, step := range w.s.Steps {
-		if (step.verb == "arm" || step.verb == "fault") && !w.fired[step.Line] {
+		if injects(step.verb) && !step.optional && !w.fired[step.Line] {
 			steps = append(steps, i)
 		}
 	}

@@ -22,7 +22,7 @@ var (
 	requiredFields = []string{"scenario", "says", "design"}
 	headerFields   = []string{
 		"scenario", "says", "origin", "replicas", "partitions", "design", "variant", "messages", "bookmarks",
-		"defect", "red", "listed", "refuses", "checkpoint", "segment", "journal", "compact", textfile.VersionField,
+		"defect", "red", "listed", "causes", "refuses", "checkpoint", "segment", "journal", "compact", "slack", textfile.VersionField,
 	}
 )
 
@@ -116,7 +116,7 @@ func continuesHeader(line string, seen map[string]bool) bool {
 // the missing newline.
 func (s *Scenario) checkUnterminated(r *reader, err error) error {
 	if err == nil && len(s.Steps) > 0 {
-		if step := &s.Steps[len(s.Steps)-1]; step.Line == r.line && step.asks {
+		if step := &s.Steps[len(s.Steps)-1]; step.Line == r.line && step.asks && step.Want != AnyAnswer {
 			err = s.checkAnswer(r, strings.LastIndex(r.text, step.Want)+1, step, step.Want)
 		}
 	}
@@ -201,6 +201,11 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 			}
 			s.Listed = append(s.Listed, w)
 		}
+	case "causes":
+		if value != "allowed" {
+			return r.bad(at, "causes %q: must be allowed", value)
+		}
+		s.CausesAllowed = true
 	case "messages", "bookmarks":
 		for w := range strings.FieldsSeq(value) {
 			d, err := replica.ParseDurability(w)
@@ -218,12 +223,12 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 			}
 			s.Refuses = append(s.Refuses, id)
 		}
-	case "checkpoint", "segment", "journal", "compact":
+	case "checkpoint", "segment", "journal", "compact", "slack":
 		n, err := strconv.Atoi(value)
 		if err != nil || n < 1 {
 			return r.bad(at, "%s %q: must be a positive integer", name, value)
 		}
-		*map[string]*int{"checkpoint": &s.Checkpoint, "segment": &s.Segment, "journal": &s.Journal, "compact": &s.Compact}[name] = n
+		*map[string]*int{"checkpoint": &s.Checkpoint, "segment": &s.Segment, "journal": &s.Journal, "compact": &s.Compact, "slack": &s.Slack}[name] = n
 	default:
 		return r.bad(1, "unknown header field %q: must be one of %s%s", name, strings.Join(headerFields, ", "), spelling.Hint(name, headerFields))
 	}
@@ -292,6 +297,7 @@ func (s *Scenario) step(r *reader) error {
 	}
 	s.powers = s.powers || strings.Contains(what, "power-loss")
 	s.damages = s.damages || verb.text == "rot" || verb.text == "fault" && !onlyFails(what)
+	optional := injects(verb.text) && r.flag("optional")
 	now := r.flag("at-once")
 	if err := r.end(); err != nil {
 		return err
@@ -312,7 +318,7 @@ func (s *Scenario) step(r *reader) error {
 	}
 	s.Steps = append(s.Steps, Step{
 		Line: r.line, Text: strings.TrimSpace(what), Want: want, Wrong: want,
-		verb: verb.text, request: request, client: client, partition: on,
+		verb: verb.text, request: request, client: client, partition: on, optional: optional,
 		asks: v.asks, counts: verb.text == "files", act: act, do: play,
 	})
 	return nil

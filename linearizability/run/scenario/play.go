@@ -34,12 +34,14 @@ type Result struct {
 	// properties are not known to hold.
 	Red       []verdict.Result
 	Undecided string
-	// Waived holds the violations that the durability policy allows. A scenario need not list them.
+	// Waived holds the violations that the durability policy or Scenario.CausesAllowed allows. A scenario need not list them.
 	Waived  []verdict.Result
 	History []history.Event
 	Trace   []observe.Event
 	seen    int   // the number of replicas in Trace
 	places  []int // per step, the index of its reply in History, or -1
+
+	disputed bool // an allowed cause has put the history in doubt
 }
 
 // Met reports whether the run went as its scenario file says. Every step must have the expected
@@ -105,6 +107,15 @@ func (r *Result) want(i int) string {
 	return r.Scenario.Steps[i].Want
 }
 
+// addAnswer records the answer of the next step.
+func (r *Result) addAnswer(answer string) {
+	i := len(r.Answers)
+	r.Answers = append(r.Answers, answer)
+	if want := r.want(i); want != AnyAnswer && answer != want {
+		r.Differ = append(r.Differ, i)
+	}
+}
+
 // Play runs a scenario, with its defect enabled if defective is set.
 func Play(ctx context.Context, s *Scenario, way Way, defective bool) *Result {
 	r := playOnce(ctx, s, way, defective)
@@ -132,25 +143,35 @@ func playOnce(ctx context.Context, s *Scenario, way Way, defective bool) *Result
 		}
 		return r
 	}
-	w := newCluster(s, way, on)
+	if err := r.playSteps(ctx, on); err != nil {
+		r.addViolation("NoStuckReplica", err.Error())
+		r.Answers = append(r.Answers, make([]string, len(s.Steps)-len(r.Answers))...)
+		r.places = append(r.places, slices.Repeat([]int{-1}, len(s.Steps)-len(r.places))...)
+	}
+	return r
+}
+
+// playSteps plays a scenario on a cluster, and judges it. A replica that panics in one of its steps merely stops. A panic
+// elsewhere, such as while an invariant reads its messages, ends the scenario and is returned.
+func (r *Result) playSteps(ctx context.Context, on defect.Set) (err error) {
+	defer host.RecoverReplica(&err)
+	s := r.Scenario
+	w := newCluster(s, r.Way, on)
 	w.settle()
 	for _, x := range w.all {
 		w.until(patienceTicks, func() bool { return x.Leader() != 0 })
 	}
 	w.settle()
-	for i, step := range s.Steps {
+	for _, step := range s.Steps {
 		w.place = -1
-		r.Answers = append(r.Answers, step.do(w))
+		r.addAnswer(step.do(w))
 		r.places = append(r.places, w.place)
-		if r.Answers[i] != r.want(i) {
-			r.Differ = append(r.Differ, i)
-		}
 	}
 	r.Unfired = w.unfired()
 	stuck := w.finish()
 	r.Trace, r.seen = w.trace, s.Replicas
 	r.judge(ctx, w, stuck)
-	return r
+	return nil
 }
 
 // finish removes all faults, lets the cluster settle and reads the final state. It returns
@@ -295,6 +316,8 @@ func (r *Result) judgeHistory(ctx context.Context, rec *history.Recorder) {
 	switch {
 	case err != nil:
 		r.Undecided = err.Error()
+	case v.Verdict == verdict.Fail && r.disputed:
+		r.waive(check.Property, v.Reason)
 	case v.Verdict == verdict.Fail:
 		r.addViolation(check.Property, v.Reason)
 	case v.Verdict == verdict.Undecided:

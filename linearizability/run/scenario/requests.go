@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -225,7 +226,7 @@ func readPurgeStep(r *reader, s *Scenario, client int) (func(*partition) string,
 }
 
 // readPurge parses a "purge" step, and returns a function that builds the request. The option
-// "again" repeats the latest purge, and "expecting POSITION" makes the purge conditional.
+// "again" repeats the latest purge with its condition, and "expecting POSITION" makes the purge conditional.
 func readPurge(r *reader) (func(*partition, *client) *op.Request, error) {
 	q := op.Request{Kind: op.Purge}
 	again := r.flag("again")
@@ -243,7 +244,7 @@ func readPurge(r *reader) (func(*partition, *client) *op.Request, error) {
 	return func(w *partition, _ *client) *op.Request {
 		c := q
 		if n := len(w.intents); again && n > 0 {
-			c.Intent = w.intents[n-1].Generation
+			c.Intent, c.Expected = w.intents[n-1].Generation, cmp.Or(c.Expected, w.intents[n-1].Expected)
 		}
 		return &c
 	}, nil

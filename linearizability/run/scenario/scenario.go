@@ -5,7 +5,7 @@
 // A scenario passes if every step gives that answer, the invariants hold and the client
 // history is linearizable. With its defect enabled, it must instead give the answers on the
 // lines that start with !!, if any, and violate the property that the file names. A line that starts
-// with ~~ records the answer that a bug report observed. The header fields listed and refuses
+// with ~~ records the answer that a bug report observed. The header fields listed, causes and refuses
 // are described at Scenario. A file that was cut off between two lines cannot be detected.
 //
 // The language:
@@ -62,12 +62,16 @@ type Scenario struct {
 	Checkpoint, Segment, Journal int
 	// Compact is the journal length, in ops, that triggers compaction; 0 disables it.
 	Compact int
+	// Slack is replica.Config.BookmarkSlack.
+	Slack int
 	// Defect reproduces the bug and violates the property Red. Both may be empty.
 	Defect string
 	Red    string
 	// Listed holds the violations that are expected of the design. Without the defect, the
 	// first must occur, and no unlisted one may.
 	Listed []string
+	// CausesAllowed is set if a violation that a documented cause explains (invariant.Causes) may occur, listed or not.
+	CausesAllowed bool
 	// Refuses lists the replicas that must end by refusing their corrupt disks.
 	Refuses []int
 	Steps   []Step
@@ -134,7 +138,7 @@ type Step struct {
 	// Text is the step as written, without its answer.
 	Text string
 	// Want is the expected answer, and Wrong the answer under the defect. They are equal
-	// unless a !! line follows the step.
+	// unless a !! line follows the step. Either may be AnyAnswer.
 	Want, Wrong string
 	// Seen is the answer on a ~~ line: one that a bug report describes but no defect
 	// reproduces.
@@ -145,11 +149,16 @@ type Step struct {
 	client    string
 	partition int
 
+	optional bool // its fault need not fire
+
 	asks   bool // the answer is a reply to a client
 	counts bool // the answer is a number of files
 	do     func(*partition) string
 	act    *behaviours.Act // the action of a take step
 }
+
+// AnyAnswer, as a step's expected answer, leaves the answer to the invariants and the check of the history.
+const AnyAnswer = "?"
 
 // Defects returns the scenario's defect as a set.
 func (s *Scenario) Defects() defect.Set {

@@ -39,7 +39,7 @@ func (w *partition) recoverCopy(n *node, kept crashfs.Image) {
 	cfg.FS, cfg.Sink, cfg.BootID = disk.FS(), nil, cfg.BootID+1
 	cfg.Rand = sim.Split(uint64(n.calls), "trial") // a recovery may draw a new member ID
 	r := sim.Recovery{Failure: "a power loss", Live: n.Replica.View()}
-	recovered, err := replica.Open(cfg)
+	recovered, err := w.Open(cfg)
 	r.Err = err
 	if err == nil {
 		r.Member, r.Err = recovered, sim.Suspicion(recovered, w.policy != replica.Policy{})

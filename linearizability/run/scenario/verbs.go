@@ -220,8 +220,10 @@ func readFault(r *reader) (func(*partition, *node) string, error) {
 	column := w.column
 	text := strings.TrimRight(r.text[column-1:], " ")
 	r.at = len(r.list)
-	if rest, ok := strings.CutSuffix(text, " at-once"); ok {
-		text, r.at = rest, r.at-1
+	for _, flag := range []string{" at-once", " optional"} {
+		if rest, ok := strings.CutSuffix(text, flag); ok {
+			text, r.at = rest, r.at-1
+		}
 	}
 	rule, err := faultfs.Parse(text)
 	if err != nil {
