@@ -38,6 +38,10 @@ func newMinimizeCmd() *cobra.Command {
 while the same property is still violated. If the run has a defect enabled, the
 property must also still hold without it. The result is a new run directory.
 
+--scenario FILE also saves a regression test, after playing it. It fails in
+'purgelab scenario FILE' until the bug is fixed. If the run has a defect enabled,
+the test passes, and reproduces the bug with --defect.
+
 Given a history file, in any format that 'purgelab check' reads, remove operations
 while the history still fails for the same reason. The result is JSON lines.
 

@@ -7,7 +7,8 @@
 //	simplify.go       simpler payloads, faults and settings; tuning.go, fewer values of --tune
 //	idletime.go       shorter idle periods
 //	describe.go       operations and faults as text
-//	scenario.go       the result as a scenario; scenariosteps.go, its steps
+//	scenario.go       the result as a scenario; scenariosteps.go, its steps;
+//	                  regression.go, if the run has no defect; faultmodel.go, its faults
 //	inputs.go         the input files of the result
 //	history.go        minimizing a recorded history
 //	table.go          the self-check that minimizes one run per defect
@@ -22,7 +23,8 @@
 // whose runs are short, try more seeds.
 //
 // If the run has a defect enabled, a candidate must also pass without the defect, so that the
-// result shows that defect and nothing else.
+// result shows that defect and nothing else. Otherwise its violation must have the same documented cause, or none, so
+// that a bug does not shrink to a known weakness of the design.
 package minimize
 
 import (
@@ -119,6 +121,7 @@ func Run(ctx context.Context, s run.Settings, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.cause = first.Causes[o.Property]
 	out := &Result{Property: o.Property}
 	out.BeforeOps, out.BeforeFaults = m.Best.Size()
 	m.reduce(ctx)
@@ -133,6 +136,7 @@ func Run(ctx context.Context, s run.Settings, o Options) (*Result, error) {
 type minimizer struct {
 	ddmin.Search[*runCase]
 	property string
+	cause    string // of the original violation, or "" if that is unexpected
 }
 
 func newMinimizer(first *runCase, o Options) (*minimizer, error) {
@@ -179,7 +183,7 @@ func (m *minimizer) finish(out *Result) error {
 }
 
 // violates reports whether candidate run c violates the property. If c has a defect enabled, the
-// property must also hold without that defect.
+// property must also hold without that defect. If it has none, the cause must stay the same.
 func (m *minimizer) violates(ctx context.Context, c *runCase) (bool, error) {
 	s := c.settings()
 	r, err := run.Run(ctx, s)
@@ -187,7 +191,7 @@ func (m *minimizer) violates(ctx context.Context, c *runCase) (bool, error) {
 		return false, err
 	}
 	if _, violated := r.Violates(m.property); !violated || s.Defect == "" {
-		return violated, nil
+		return violated && r.Causes[m.property] == m.cause, nil
 	}
 	s.Defect = ""
 	if r, err = run.Run(ctx, s); err != nil {

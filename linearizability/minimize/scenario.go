@@ -47,8 +47,14 @@ func translations(replicas int) []translation {
 }
 
 // Scenario converts a minimized run into the text of a scenario that violates the same
-// property. If it finds none, the error says what the run needs and a scenario lacks.
+// property, and that it has played. If it finds none, the error says what the run needs and a scenario lacks.
+//
+// If the run has a defect, the scenario is met, and reproduces the violation with that defect. Otherwise it is not met
+// until the bug is fixed.
 func Scenario(ctx context.Context, name, property string, r *run.Result) (string, error) {
+	if r.Abandoned() {
+		return "", fmt.Errorf("a scenario cannot end a call that never returns; %s", useReplay)
+	}
 	var t converter
 	var invalid *scenario.Error
 	played, tried := 0, map[string]bool{}
@@ -91,6 +97,8 @@ func (t *converter) shorten(ctx context.Context, name, text string) string {
 	return text
 }
 
+var errHolds = errors.New("the property holds")
+
 const useReplay = "use the replay command as the regression test"
 
 // obstacle says what the minimized run has and a scenario cannot have.
@@ -130,9 +138,14 @@ func (t *converter) header(name string) string {
 	if s.CompactOps > 0 {
 		line("compact", s.CompactOps)
 	}
+	if slack := s.Tuned("bookmark-slack"); slack > 0 {
+		line("slack", slack)
+	}
 	if s.Defect != "" {
 		line("defect", s.Defect)
 		line("red", t.property)
+	} else if t.r.Causes[t.property] == "" {
+		line("causes", "allowed")
 	}
 	if len(t.listed) > 0 {
 		line("listed", strings.Join(t.listed, " "))
@@ -140,16 +153,11 @@ func (t *converter) header(name string) string {
 	return b.String()
 }
 
-// list sets the violations that the scenario expects without a defect: the run's property if the run has no defect, and
-// those others of the played scenario that the run shows without a defect, or for a documented cause.
+// list sets the violations that the scenario expects without its defect: those of the played scenario that the run shows
+// for a documented cause.
 func (t *converter) list(played *scenario.Result) {
-	defective := t.r.Settings.Defect != ""
-	if !defective {
-		t.listed = []string{t.property}
-	}
 	for _, x := range played.Red {
-		_, shared := t.r.Violates(x.Property)
-		if x.Property != t.property && !slices.Contains(t.listed, x.Property) && (shared && !defective || t.r.Causes[x.Property] != "") {
+		if x.Property != t.property && !slices.Contains(t.listed, x.Property) && t.r.Causes[x.Property] != "" {
 			t.listed = append(t.listed, x.Property)
 		}
 	}
@@ -174,16 +182,19 @@ func (t *converter) write(name string, right, wrong []string) string {
 	return b.String()
 }
 
-// record completes a test script that was converted from a failing simulated run. It executes the
-// script to fill in the expected replies. It returns the script's text if the script violates the
-// same property as the run.
+// record plays the steps, and returns the scenario's text if it violates the same property as the run.
 func (t *converter) record(ctx context.Context, name string) (string, error) {
+	if t.r.Settings.Defect == "" {
+		return t.recordRegression(ctx, name)
+	}
+	return t.recordDefect(ctx, name)
+}
+
+// recordDefect is record for a run with a defect. It plays the steps with the defect and without, to fill in the replies.
+func (t *converter) recordDefect(ctx context.Context, name string) (string, error) {
 	right, wrong := make([]string, len(t.steps)), make([]string, len(t.steps))
 	for i := range t.steps {
-		right[i], wrong[i] = "?", "??"
-		if t.r.Settings.Defect == "" {
-			wrong[i] = "?"
-		}
+		right[i], wrong[i] = scenario.AnyAnswer, scenario.AnyAnswer
 	}
 	play := func(defective bool) (*scenario.Result, error) {
 		s, err := scenario.Parse(name+".txt", t.write(name, right, wrong))
@@ -205,20 +216,18 @@ func (t *converter) record(ctx context.Context, name string) (string, error) {
 				t.steps[i].text = "wait 150 at-once"
 			}
 		}
-		return t.record(ctx, name)
+		return t.recordDefect(ctx, name)
 	}
 	t.list(good)
-	bad := good
-	if t.r.Settings.Defect != "" {
-		if bad, err = play(true); err != nil {
-			return "", err
-		}
+	bad, err := play(true)
+	if err != nil {
+		return "", err
 	}
 	if !slices.ContainsFunc(bad.Red, func(x verdict.Result) bool { return x.Property == t.property }) {
-		return "", errors.New("the property holds")
+		return "", errHolds
 	}
 	right, wrong = good.Answers, bad.Answers
-	for _, defective := range []bool{false, t.r.Settings.Defect != ""} {
+	for _, defective := range []bool{false, true} {
 		r, err := play(defective)
 		if err != nil {
 			return "", err

@@ -32,6 +32,12 @@ type scenarioStep struct {
 	after    bool // it follows the other steps of the same time
 }
 
+// verb returns the first word of the step.
+func (s *scenarioStep) verb() string {
+	verb, _, _ := strings.Cut(s.text, " ")
+	return verb
+}
+
 func (t *converter) convert() {
 	for i := range t.r.Plan.Faults {
 		t.fault(&t.r.Plan.Faults[i])
@@ -111,13 +117,24 @@ func (t *converter) convert() {
 // addClosingRequests adds reads, an append and a purge for each partition, because the simulator ends every run with them.
 func (t *converter) addClosingRequests() {
 	for p := range t.r.Settings.Partitions {
-		for _, request := range []string{"earliest", "latest", "poll first", "append last", "purge"} {
+		for _, request := range slices.Concat([]string{"earliest", "latest", "poll first"}, t.bookmarkReads(p), []string{"append last", "purge"}) {
 			if p > 0 {
 				request += fmt.Sprintf(" on p%d", p)
 			}
 			t.steps = append(t.steps, scenarioStep{text: t.clientPrefix(0) + request, hasReply: true})
 		}
 	}
+}
+
+// bookmarkReads returns a request for each bookmark that the workload may have stored in partition p.
+func (t *converter) bookmarkReads(p int) (requests []string) {
+	for i := range t.r.Workload.Steps {
+		if r := t.r.Workload.Steps[i].Request; int(r.Partition) == p && (r.Kind == op.StoreBookmark || r.AutoCommit) {
+			requests = append(requests, "bookmark "+keyText(r.Key))
+		}
+	}
+	slices.Sort(requests)
+	return slices.Compact(requests)
 }
 
 // addOutages makes each machine in turn lose power and restart, after every request and at the end.

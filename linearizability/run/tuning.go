@@ -211,6 +211,9 @@ func (s *Settings) tuning() tuning {
 	return t
 }
 
+// Tuned returns the value that s.Tune gives a parameter, or 0 for its default.
+func (s *Settings) Tuned(name string) int { return s.tuning()[name] }
+
 // String formats the simulator parameters as comma-separated name=value pairs in a fixed order, such
 // as "async-fsync=1,fsync-ms=8". This is the syntax of Settings.Tune.
 func (t tuning) String() string {

@@ -81,6 +81,9 @@ func replicaFrames(goroutine string) string {
 	return strings.Join(frames, " < ")
 }
 
+// Abandoned reports whether the run was given up because a call of a replica did not return.
+func (r *Result) Abandoned() bool { return r.abandoned }
+
 // abandon makes r the result of a run in which a call of a replica has not returned. It has no history and no trace.
 func (r *Result) abandon(stuckIn string) {
 	v := invariant.Violation{
