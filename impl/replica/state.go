@@ -3,6 +3,7 @@ package replica
 import (
 	"iter"
 	"math/bits"
+	"strings"
 )
 
 // A replica is in exactly one mode. While it runs, it may also be in several stages of catching up: a joining member can
@@ -162,6 +163,23 @@ func (s states) limitsOn(a ability) (l limits) {
 		l |= stateTable[x].may[a]
 	}
 	return l
+}
+
+// States is a set of the states of a replica, for those who observe it.
+type States states
+
+// AllStates has every state of the table.
+const AllStates States = 1<<stateCount - 1
+
+// States returns the states that the replica is in.
+func (r *Replica) States() States { return States(r.mode.states()) }
+
+// Names returns the name of each state, with hyphens for its spaces. A mode precedes its stages.
+func (s States) Names() (names []string) {
+	for x := range states(s).all() {
+		names = append(names, strings.ReplaceAll(stateTable[x].name, " ", "-"))
+	}
+	return names
 }
 
 // states returns the states that a running replica is in.

@@ -19,6 +19,7 @@ type inspector struct {
 
 	prober     prober
 	sealsTried map[sealPoint]bool // see trialseal.go
+	trialSteps int64              // recoveries and failures on copies of disks so far
 }
 
 func newInspector(machines *fleet, listener Listener) *inspector {

@@ -91,12 +91,31 @@ func (o *operator) sealAfterRecovery(e *observe.Event) {
 	}
 	o.seals++
 	o.After(o.rand.Int64N(maxSealDelay), func() {
-		l, i := &o.shards.lines[h], o.shards.list[h].incarnation
-		if !o.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(o.Live(), h) {
-			l.sealed = i
-			o.admin.send(&meta.Request{Kind: meta.SealPartition, Partition: o.shards.planeID(h), Incarnation: i})
-		}
+		o.seal(h)
 	})
+}
+
+// seal asks to end the running incarnation of partition h, and reports whether it did.
+func (o *operator) seal(h int) bool {
+	l, i := &o.shards.lines[h], o.shards.list[h].incarnation
+	if o.patient || l.sealed >= i || max(l.First, l.Begun) != i || !slices.Contains(o.Live(), h) {
+		return false
+	}
+	l.sealed = i
+	o.admin.send(&meta.Request{Kind: meta.SealPartition, Partition: o.shards.planeID(h), Incarnation: i})
+	return true
+}
+
+// SealPartitions has the operator end the running incarnation of every partition, and reports whether there was one. It does
+// nothing in a run whose clients do not expect new incarnations, or if the only log may be corrupt.
+func (c *Cluster) SealPartitions() (sealed bool) {
+	if !c.o.Design.Agrees() || !c.o.mayIncarnate() || c.o.Replicas == 1 && c.machines[1].mayBeCorrupt() {
+		return false
+	}
+	for _, h := range c.Live() {
+		sealed = c.operator.seal(h) || sealed
+	}
+	return sealed
 }
 
 // resolveStalls forces the next incarnation of each partition that waits for an operator by right: all its replicas

@@ -132,7 +132,7 @@ func (k *inspector) trySeals(m *machine, h int) {
 	}
 	damaged := x.lost || x.misled || len(m.scars) > 0
 	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged, discarded: x.discarded}
-	if !k.o.RareProbes || k.now == 0 || v.Sealed || k.sealsTried[point] {
+	if !k.o.RareProbes || k.now == 0 || k.now < k.o.ProbesFrom || v.Sealed || k.sealsTried[point] {
 		return
 	}
 	k.sealsTried[point] = true
@@ -168,6 +168,7 @@ func (k *inspector) trySeal(m *machine, h int, v *replica.View, steps ...trialSt
 	s := &m.members[h]
 	d := trialDisk{Disk: m.copyDisk(), evidence: s.evidence, scars: m.scars, config: *s.config, home: path.Join(s.config.Dir, v.Home), open: k.hosts.Open}
 	d.ledgers = slices.Clone(d.ledgers)
+	k.trialSteps += int64(1 + len(steps))
 	d.config.Rand, d.config.Sink, d.config.Executed, d.config.Damaged = Split(k.o.Seed, "trial-seal"), nil, nil, nil
 	var err error
 	for _, step := range steps {

@@ -1,0 +1,258 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+)
+
+// With Options.Features, the simulator follows each replica through the table of its states, and through the actions of
+// its trace. It records when a run first shows each feature, so that a search can tell which features are rare and
+// return to them. It also lets a fault wait for a state or an action. Neither changes the run.
+
+// Family is a kind of feature.
+type Family uint8
+
+const (
+	// StateSet is all the states of one replica, as in "leader joining+recovering".
+	StateSet Family = iota
+	// StatePair is a state of one replica and a state of another, as in "joining beside down".
+	StatePair
+	// StateAction is an action in a state, as in "discarded: Checkpoint".
+	StateAction
+	// ActionPair is two actions that follow each other on one replica, as in "StageState, PowerLoss".
+	ActionPair
+
+	// Families is the number of families.
+	Families
+)
+
+// Visit is the first occurrence of a feature in a run.
+type Visit struct {
+	Family  Family `json:"family"`
+	Feature string `json:"feature"`
+	At      int64  `json:"at"` // milliseconds
+	Replica int    `json:"replica"`
+	// Cue is the change of that replica which has completed the feature.
+	Cue Cue `json:"cue"`
+	// Late is set if the faults had ended.
+	Late bool `json:"late,omitempty"`
+}
+
+// Cue is a change of a replica for which a fault can wait. It is an action, such as "CommitInstall", the entry into a
+// state, such as "awaiting-room", or the exit from one, such as "after-joining".
+type Cue string
+
+const leaving = "after-"
+
+var (
+	// routineActions occur for most requests. They would hide which of the others follow each other.
+	routineActions = []observe.Action{observe.Commit, observe.Materialize, observe.Answer, observe.Journal}
+	notableActions = []observe.Action{
+		observe.BecomeLeader, observe.MaterializeFails, observe.Checkpoint, observe.Compact, observe.Reclaim, observe.Discard,
+		observe.PurgeBegin, observe.PurgeSwitch, observe.PurgeComplete, observe.PurgeDuplicate,
+		observe.ResetFrontier, observe.UnlinkSegments, observe.SyncSegments, observe.ResetRecord, observe.UnlinkBookmarks, observe.SyncBookmarks,
+		observe.StepFails, observe.SyncFails, observe.RecordNotSynced, observe.RetryPurge, observe.Filtered,
+		observe.Hold, observe.Release, observe.Refuse, observe.BeginSequence,
+		observe.ProcessCrash, observe.PowerLoss, observe.Shutdown, observe.Boot, observe.Serve,
+		observe.Rejoin, observe.ChangeMembers, observe.Joined, observe.NewIncarnation, observe.CopyState,
+		observe.OfferTransfer, observe.RefuseTransfer, observe.StageManifest, observe.StageState, observe.CommitInstall,
+		observe.DropTransfer, observe.ReclaimOld,
+	}
+)
+
+// Cues lists every cue.
+func Cues() (list []Cue) {
+	for _, name := range replica.AllStates.Names() {
+		list = append(list, Cue(name), Cue(leaving+name))
+	}
+	for _, a := range slices.Concat(routineActions, notableActions) {
+		list = append(list, Cue(a))
+	}
+	return list
+}
+
+// course is what the features need of a replica's past.
+type course struct {
+	states replica.States // after its last step; none while it is down
+	last   observe.Action // its last notable action
+	// inherited is set once it runs an incarnation that continues an earlier one.
+	inherited bool
+}
+
+// sight determines the features of one change, so that those of a repeated change need not be named again.
+type sight struct {
+	course
+	leads  bool
+	action observe.Action // empty for a change of states
+	kind   string         // of the action
+	other  replica.States
+	paired bool // the feature is a pair with other
+}
+
+// features records the visits of a run, and calls those who wait for a cue.
+type features struct {
+	*env
+	*fleet
+	leaders []int // by shard; shared with the recorder
+
+	sights  map[sight]bool
+	seen    map[string]bool
+	visits  []Visit
+	waiting []waiter
+}
+
+type waiter struct {
+	cue  Cue
+	call func()
+}
+
+// newFeatures returns nil without Options.Features.
+func newFeatures(machines *fleet, leaders []int) *features {
+	if !machines.o.Features {
+		return nil
+	}
+	return &features{env: machines.env, fleet: machines, leaders: leaders, sights: map[sight]bool{}, seen: map[string]bool{}}
+}
+
+// Visits returns the features that the run has shown, in the order of their first occurrence. It needs Options.Features.
+func (c *Cluster) Visits() []Visit { return slices.Clip(c.features.visits) }
+
+// AtCue calls f right after the next step in which any replica gives the cue. It needs Options.Features.
+func (c *Cluster) AtCue(cue Cue, f func()) {
+	c.features.waiting = append(c.features.waiting, waiter{cue, f})
+}
+
+func (f *features) give(cue Cue) {
+	f.waiting = slices.DeleteFunc(f.waiting, func(w waiter) bool {
+		if w.cue == cue {
+			f.After(0, w.call)
+		}
+		return w.cue == cue
+	})
+}
+
+// followStates is called after each step of machine m's replica of partition h.
+func (f *features) followStates(m *machine, h int) {
+	s := &m.members[h]
+	r, ok := s.Replica.(*replica.Replica)
+	if !ok {
+		return
+	}
+	before, now := s.course.states, r.States()
+	if now == before {
+		return
+	}
+	s.course.states = now
+	var cues []Cue
+	for _, name := range (now &^ before).Names() {
+		cues = append(cues, Cue(name))
+	}
+	slices.Reverse(cues) // the first one names the change, and a stage says more than a mode
+	for _, name := range (before &^ now).Names() {
+		cues = append(cues, Cue(leaving+name))
+	}
+	for _, cue := range cues {
+		f.give(cue)
+	}
+	at, v := Visit{Replica: m.ID, Cue: cues[0]}, sight{course: course{states: now, inherited: s.course.inherited}, leads: f.leaders[h] == m.ID}
+	if f.isNew(v) {
+		f.visit(at, h, StateSet, v.role()+strings.Join(stateNames(now), "+"))
+	}
+	f.followPairs(at, h, v)
+}
+
+// followPairs combines the states of a replica with those of the others.
+func (f *features) followPairs(at Visit, h int, v sight) {
+	for id := 1; id <= f.o.Replicas; id++ {
+		other := f.machines[id].members
+		if id == at.Replica || h >= len(other) {
+			continue
+		}
+		v.other, v.paired = other[h].course.states, true
+		if !f.isNew(v) {
+			continue
+		}
+		for _, own := range stateNames(v.states) {
+			for _, theirs := range stateNames(v.other) {
+				f.visit(at, h, StatePair, v.role()+own+" beside "+theirs)
+			}
+		}
+	}
+}
+
+// followAction takes an event of a replica. It counts as one of the states in which the replica began its step.
+func (f *features) followAction(e *observe.Event) {
+	notable := !slices.Contains(routineActions, e.Action)
+	if notable && !slices.Contains(notableActions, e.Action) {
+		return
+	}
+	f.give(Cue(e.Action))
+	h, past := int(e.Partition), &f.machines[e.Replica].members[e.Partition].course
+	past.inherited = past.inherited || e.Action == observe.NewIncarnation
+	v := sight{course: *past, leads: f.leaders[h] == e.Replica, action: e.Action, kind: e.Kind}
+	if notable {
+		past.last = e.Action
+	} else {
+		v.last = ""
+	}
+	if e.Action == observe.ProcessCrash || e.Action == observe.PowerLoss {
+		past.states = 0
+	}
+	if !f.isNew(v) {
+		return
+	}
+	at, action := Visit{Replica: e.Replica, Cue: Cue(e.Action)}, strings.TrimSpace(fmt.Sprint(e.Action, " ", e.Kind))
+	for _, name := range stateNames(v.states) {
+		f.visit(at, h, StateAction, v.role()+name+": "+action)
+	}
+	if v.last != "" {
+		f.visit(at, h, ActionPair, string(v.last)+", "+action)
+	}
+}
+
+func (f *features) isNew(v sight) bool {
+	if f.sights[v] {
+		return false
+	}
+	f.sights[v] = true
+	return true
+}
+
+// visit records a feature of partition h, unless the run has shown it before.
+func (f *features) visit(v Visit, h int, family Family, feature string) {
+	if f.seen[feature] {
+		return
+	}
+	f.seen[feature] = true
+	v.Family, v.Feature, v.At, v.Late = family, feature, f.now/Millisecond, f.patient
+	f.visits = append(f.visits, v)
+	s := &f.machines[v.Replica].members[h]
+	s.trialsDue = f.now < s.trialsUntil
+}
+
+// role returns the words that precede the states of a feature.
+func (v sight) role() (words string) {
+	if v.inherited {
+		words = "heir "
+	}
+	if v.leads {
+		words += "leader "
+	}
+	return words
+}
+
+// stateNames names the states of a replica. It omits the mode running if the replica is in one of its stages.
+func stateNames(s replica.States) []string {
+	names := s.Names()
+	switch len(names) {
+	case 0:
+		return []string{"down"}
+	case 1:
+		return names
+	}
+	return names[1:]
+}
