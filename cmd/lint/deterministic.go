@@ -12,7 +12,7 @@ import (
 // forbids clocks, I/O and other nondeterminism in them. The variable shell lists their subpackages
 // that are exempt.
 var (
-	deterministic = []string{"impl/...", "model/...", "linearizability/workload", "linearizability/run/faults", "linearizability/run/invariant", "linearizability/internal/certificate", "linearizability/probe/internal/decide/outcome", "traces/replay", "cmd/purgelabd/internal/group"}
+	deterministic = []string{"impl/...", "model/...", "linearizability/workload", "linearizability/run/faults", "linearizability/run/invariant", "linearizability/run/search", "linearizability/internal/certificate", "linearizability/probe/internal/decide/outcome", "traces/replay", "cmd/purgelabd/internal/group"}
 	shell         = []string{"impl/vfs/osfs", "impl/vfs/powerfs", "impl/node/..."}
 )
 

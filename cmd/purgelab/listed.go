@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"strings"
 
 	"purgelab/internal/tabular"
 	"purgelab/linearizability/run"
@@ -43,7 +44,7 @@ func listings(causes map[string]string, properties []string) map[string]string {
 // byProperty counts the failing runs that violate each property, with and without a documented cause.
 func byProperty(failures []run.Failure) *tabular.Table {
 	type row struct{ property, label string }
-	count, first := map[row]int{}, map[row]uint64{}
+	count, first := map[row]int{}, map[row]string{}
 	var rows []row
 	for _, r := range failures {
 		for _, p := range r.Violated {
@@ -51,7 +52,7 @@ func byProperty(failures []run.Failure) *tabular.Table {
 			count[x]++
 			if count[x] == 1 {
 				rows = append(rows, x)
-				first[x] = r.Seed
+				first[x] = strings.TrimPrefix(r.Name(), "seed ")
 			}
 		}
 	}
@@ -59,7 +60,7 @@ func byProperty(failures []run.Failure) *tabular.Table {
 	sort.SliceStable(rows, func(i, j int) bool { return count[rows[i]] > count[rows[j]] })
 	t := &tabular.Table{Header: []string{"violated", "runs", "first seed", "for this design"}}
 	for _, x := range rows {
-		t.Add(x.property, fmt.Sprint(count[x]), fmt.Sprint(first[x]), x.label)
+		t.Add(x.property, fmt.Sprint(count[x]), first[x], x.label)
 	}
 	return t
 }
@@ -72,18 +73,18 @@ func printAllowed(b *bytes.Buffer, s *run.Summary) {
 		b.WriteString("acknowledged operations may be lost only under a replicated policy, or when an operator forces a new incarnation; any other loss violates AckDurable\n")
 	}
 	if t := s.Waived; t.Runs > 0 {
-		fmt.Fprintf(b, "%s with an expected violation of AckedRemovalStays, first seed %d: removed messages returned in a new incarnation, as the contract allows (see %s)\n",
-			plural(t.Runs, "run"), t.Seed, guarantee.Document)
+		fmt.Fprintf(b, "%s with an expected violation of AckedRemovalStays, first %s: removed messages returned in a new incarnation, as the contract allows (see %s)\n",
+			plural(t.Runs, "run"), t.First(), guarantee.Document)
 	}
 	if t := s.Forced; t.Runs > 0 {
-		fmt.Fprintf(b, "%s needed a forced incarnation, first seed %d: a replica had given up data on a full disk, and too few other logs counted\n",
-			plural(t.Runs, "run"), t.Seed)
+		fmt.Fprintf(b, "%s needed a forced incarnation, first %s: a replica had given up data on a full disk, and too few other logs counted\n",
+			plural(t.Runs, "run"), t.First())
 	}
 	for _, cause := range slices.Sorted(maps.Keys(s.Expected)) {
 		t := s.Expected[cause]
-		fmt.Fprintf(b, "%s with expected violations, first seed %d: %s (see %s)\n", plural(t.Runs, "run"), t.Seed, invariant.Explain(cause), guarantee.Document)
+		fmt.Fprintf(b, "%s with expected violations, first %s: %s (see %s)\n", plural(t.Runs, "run"), t.First(), invariant.Explain(cause), guarantee.Document)
 	}
 	if t := s.Unanswered; t.Runs > 0 {
-		fmt.Fprintf(b, "%s without a reply, first seed %d: %s\n", plural(t.Runs, "run"), t.Seed, whyUnanswered)
+		fmt.Fprintf(b, "%s without a reply, first %s: %s\n", plural(t.Runs, "run"), t.First(), whyUnanswered)
 	}
 }

@@ -166,6 +166,7 @@ func recordedRun(dir string) (run.Settings, error) {
 		return run.Settings{}, &exitError{exitUsage, err}
 	}
 	s := rec.Settings
+	s.Branches = "" // the plan has their faults
 	for file, to := range map[string]*string{run.PlanFile: &s.Faults, run.ScriptFile: &s.Workload} {
 		if path := filepath.Join(dir, file); fileExists(path) {
 			*to = path
@@ -202,7 +203,7 @@ func (f *minimizeFlags) claim(out string) error {
 func (f *minimizeFlags) save(out string, r *minimize.Result, lost *lostwrite.Report) error {
 	s := &r.Run.Settings
 	s.Faults, s.Workload = filepath.Join(out, run.PlanFile), filepath.Join(out, run.ScriptFile)
-	if r.Faults == 0 {
+	if r.Faults == 0 && r.Run.Plan.RushOps == 0 {
 		s.Faults = "none"
 	}
 	return rundir.Write(out, r.Run, lost)

@@ -145,6 +145,7 @@ func TestRunReplayCarriesEverySetting(t *testing.T) {
 		{"--vary", "--variant=", "--recreate", "0"},
 		{"--explore"},
 		{"--faults", "elections"},
+		{"--branches", "0:1::5,427:2:CommitInstall:9051"},
 		{"--workload", "-it's a workload"},
 		{"--faults", "-a plan.json"},
 		{"--faults", "-a plan.json", "--workload", "-it's a workload"},

@@ -143,6 +143,9 @@ func printRun(w io.Writer, r *run.Record, lost *lostwrite.Report, dir string, va
 	if s.Partitions > 1 {
 		what += ", " + plural(s.Partitions, "partition")
 	}
+	if s.Branches != "" {
+		what += ", branches " + s.Branches
+	}
 	if s.Defect != "" {
 		what += ", defect " + s.Defect
 	}

@@ -25,8 +25,8 @@ type runFlags struct {
 	partitions, clients, ops, recreate, compactOps                             int
 	timeout                                                                    time.Duration
 
-	variant, workload, tune string
-	checker                 *choice
+	variant, workload, tune, branches string
+	checker                           *choice
 }
 
 // add registers all flags of a run except --seed.
@@ -64,6 +64,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 		"; with --vary, an empty value keeps the seed from choosing "+replica.VariantInPlace)
 	completeList(cmd, "variant", append([]string{replica.VariantInPlace}, replica.VariantNames...))
 	fs.StringVar(&f.workload, "workload", "", "replay the client requests in this `file` instead of generating them")
+	fs.StringVar(&f.branches, "branches", "", "replay a run of 'sweep --search', which left the course of its seed at each `MS:REPLICA:CUE:DRAW`")
 	fs.IntVar(&f.partitions, "partitions", 1, "number of partitions")
 	fs.IntVar(&f.clients, "clients", 4, "number of concurrent clients")
 	fs.IntVar(&f.ops, "ops", 300, "total number of client operations")
@@ -129,7 +130,7 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 	s := run.Settings{
 		Seed: f.seed, Partitions: f.partitions, Design: f.design.value,
 		Messages: f.messages.value, Bookmarks: f.bookmarks.value, Positions: f.positions.value, PurgeAck: f.purgeAck.value, Hold: f.hold, Recreate: f.recreate, CompactOps: f.compactOps,
-		Clients: f.clients, Ops: f.ops, Faults: f.faults.value, Defect: f.defect.value, Timeout: f.timeout,
+		Clients: f.clients, Ops: f.ops, Faults: f.faults.value, Branches: f.branches, Defect: f.defect.value, Timeout: f.timeout,
 	}
 	s.Replicas = int(f.replicas.value[0] - '0')
 	s.Variant, s.Workload, s.Tune, s.Checker = f.variant, f.workload, f.tune, f.checker.value

@@ -34,10 +34,10 @@ func newSweepCmd() *cobra.Command {
 	var remote queueFlags
 	var cases junitFlag
 	var seeds, out string
-	var jobs int
+	var jobs, budget int
 	var fresh, withTraces, failFast bool
 	cmd := &cobra.Command{
-		Use:   "sweep [--seeds A..B]",
+		Use:   "sweep [--seeds A..B | --search BUDGET]",
 		Short: "Simulate and check many seeds in parallel",
 		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
 output directory gets one line per run in runs.jsonl and a run directory for each run
@@ -57,6 +57,11 @@ The summary counts purges that removed messages, retries after a fresh append,
 recoveries in the middle of a purge, and snapshots installed across one. --json also
 counts every fault and event.
 
+With --search, the sweep returns to the rarest states that its runs have reached. It
+branches there with a fault on the replica concerned, and checks that state before it
+can heal. The budget is simulated work, counted in average seeds, and --seeds names
+only the first seed. The same start and budget give the same runs on any machine.
+
 With --traces, TLC also validates the trace of every run. A rejected trace violates
 the property TraceAccepted.
 
@@ -71,6 +76,7 @@ was not executed, 3 bad usage.`,
 		Example: `  purgelab sweep
   purgelab sweep --fail-fast
   purgelab sweep --seeds 10001..30000
+  purgelab sweep --search 50000 --seeds 1000001
   purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
   purgelab sweep --seeds 1..2000 --faults power --defect marker-no-dirsync
   purgelab sweep --seeds 1..200 --faults all --ops 60 --traces
@@ -81,8 +87,14 @@ was not executed, 3 bad usage.`,
 			if err != nil {
 				return err
 			}
+			if cmd.Flags().Changed("search") && budget < 1 {
+				return usageError("--search %d: the budget must be at least 1", budget)
+			}
+			if budget > 0 && !cmd.Flags().Changed("seeds") {
+				to = from
+			}
 			// Settings.Replay omits the default --faults, and run directories have stored its commands.
-			replaysTrace := withTraces && seeds == fmt.Sprintf("%d..%[1]d", from)
+			replaysTrace := withTraces && budget == 0 && seeds == fmt.Sprintf("%d..%[1]d", from)
 			if given := cmd.Flags().Changed; !given("explore") {
 				f.explore = !given("faults") && !given("vary") && !replaysTrace
 			}
@@ -96,7 +108,7 @@ was not executed, 3 bad usage.`,
 					return err
 				}
 			}
-			sweep := &run.Sweep{Settings: s, From: from, To: to, Jobs: jobs, Traces: validator, StopAtRed: failFast}
+			sweep := &run.Sweep{Settings: s, From: from, To: to, Budget: budget, Jobs: jobs, Traces: validator, StopAtRed: failFast}
 			disconnect, err := distribute(cmd, &remote, sweep)
 			if err != nil {
 				return err
@@ -104,6 +116,9 @@ was not executed, 3 bad usage.`,
 			defer disconnect()
 			if out == "" {
 				out = sweeps.DefaultDir(&s, from, to, withTraces)
+				if budget > 0 {
+					out += fmt.Sprintf("-search-%d", budget)
+				}
 			}
 			if err := makeDir("out", out); err != nil {
 				return err
@@ -111,21 +126,9 @@ was not executed, 3 bad usage.`,
 			if err := sweeps.Prepare(out, fresh); err != nil {
 				return &exitError{exitUsage, err}
 			}
-			total := int(to - from + 1)
-			b := newBarOf(cmd.ErrOrStderr(), total, "sweep, 0 failing", "runs")
-			resumed := 0
 			manyRuns()
 			sweep.Out = out
-			sweep.Resumed = func(done int) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: resuming: %d of %d runs are already done\n", done, total)
-				resumed = done
-			}
-			sweep.Progress = func(sum *run.Summary) {
-				if n := len(sum.Reds); n > 0 {
-					b.say(fmt.Sprintf("sweep, %d failing", n))
-				}
-				b.of(sum.Runs-resumed, total-resumed)
-			}
+			b := showProgress(cmd.ErrOrStderr(), sweep)
 			begin := time.Now()
 			sum, err := sweep.Run(cmd.Context())
 			b.done()
@@ -146,15 +149,18 @@ was not executed, 3 bad usage.`,
 			if err != nil {
 				return err
 			}
-			warnOneSeed(cmd, seeds, from)
+			if budget == 0 {
+				warnOneSeed(cmd, seeds, from)
+			}
 			warnUncaught(cmd, &s, sum.Verdict(), &sum.Effects)
-			if left := len(sum.Done) - sum.Runs; left > 0 && !sum.Stopped {
-				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", plural(left, "run"))}
+			if sum.Runs < len(sum.Done) && !sum.Stopped {
+				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", workLeft(sum))}
 			}
 			return exitWith(sum.Verdict().ExitCode())
 		},
 	}
 	cmd.Flags().StringVar(&seeds, "seeds", defaultSeeds, "inclusive range of seeds, `A..B`")
+	cmd.Flags().IntVar(&budget, "search", 0, "branch runs at rare states, for the work of `BUDGET` average seeds")
 	f.add(cmd)
 	cmd.Flag("faults").DefValue = "" // each seed chooses
 	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of parallel runs (default: one per core)")
@@ -163,7 +169,7 @@ was not executed, 3 bad usage.`,
 	addSpecFlag(cmd)
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of an interrupted sweep")
 	cmd.Flags().BoolVar(&failFast, "fail-fast", false, "stop at the first run that fails")
-	markNotReplayed(cmd.Flags(), "jobs", "out", "fresh", "fail-fast")
+	markNotReplayed(cmd.Flags(), "search", "jobs", "out", "fresh", "fail-fast")
 	remote.add(cmd, "hand the seeds to workers through the queue at this `URL`, nats://HOST[:PORT][/NAME]")
 	cases.add(cmd)
 	groupFlags(cmd, sweepFlagGroups)
@@ -172,10 +178,10 @@ was not executed, 3 bad usage.`,
 
 // sweepFlagGroups lists every flag of the sweep command in the order of its help.
 var sweepFlagGroups = []flagGroup{
-	{"What to run", []string{"seeds", "explore", "vary", "fail-fast", "fresh", "jobs"}},
+	{"What to run", []string{"seeds", "search", "explore", "vary", "fail-fast", "fresh", "jobs"}},
 	{"Cluster", []string{"design", "variant", "replicas", "partitions", "messages", "bookmarks", "purge-ack", "hold", "compact-ops"}},
 	{"Workload", []string{"clients", "ops", "positions", "recreate", "workload"}},
-	{"Faults", []string{"faults", "defect", "tune"}},
+	{"Faults", []string{"faults", "branches", "defect", "tune"}},
 	{"Checks", []string{"checker", "timeout", "traces", "spec"}},
 	{"Workers on other machines", []string{"queue", "tls", "tls-ca", "tls-cert", "tls-key"}},
 	{"Output", []string{"out", "junit", "json", "log-level"}},
@@ -253,10 +259,9 @@ func writePages(cmd *cobra.Command, of run.Settings, s *run.Summary, validator *
 	pages := map[uint64]runPage{}
 	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(secondary)) {
 		if r := &g.Cheapest; pages[r.Seed].file == "" {
-			of.Seed = r.Seed
-			page, err := writePage(cmd, of, r.Dir)
+			page, err := writePage(cmd, r.Settings(of), r.Dir)
 			if err != nil {
-				fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: cannot write the page of seed %d: %v\n", r.Seed, err)
+				fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: cannot write the page of %s: %v\n", r.Name(), err)
 				continue
 			}
 			pages[r.Seed] = page
@@ -311,6 +316,7 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 		fmt.Fprintf(&b, "faults that never took effect: %s\n", strings.Join(idle, ", "))
 	}
 	fmt.Fprintf(&b, "seeds %d..%d: %d of %s completed, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
+	printSearch(&b, s)
 	printTicks(&b, s.Rested, s.Served)
 	fmt.Fprintf(&b, "histories: %s\n", sweeps.Checkers(s))
 	traced, secondary := sweeps.CountTraces(s, validator)
@@ -340,7 +346,7 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 // are, and then the details of the shortest one.
 func printGroup(b *bytes.Buffer, g *run.Group) {
 	r := &g.Cheapest
-	fmt.Fprintf(b, "%s: %s %s, shortest is seed %d\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Seed)
+	fmt.Fprintf(b, "%s: %s %s, shortest is %s\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Name())
 	if r.Reason != "" {
 		fmt.Fprintf(b, "  %s\n", rundir.Headline(r))
 	}
@@ -363,8 +369,12 @@ func printGroups(b *bytes.Buffer, groups []run.Group, pages map[uint64]runPage) 
 		if len(g.Others) > 0 {
 			fmt.Fprintf(b, "  some of these runs first violate %s\n", strings.Join(g.Others, ", "))
 		}
-		if others := text.OtherSeeds(g.Seeds, r.Seed); others != "" {
+		seeds := slices.DeleteFunc(slices.Clone(g.Seeds), func(n uint64) bool { return slices.Contains(g.Branches, n) })
+		if others := text.OtherSeeds(seeds, r.Seed); others != "" {
 			fmt.Fprintf(b, "  also seeds %s\n", others)
+		}
+		if others := text.OtherSeeds(g.Branches, r.Seed); others != "" {
+			fmt.Fprintf(b, "  also branches %s\n", others)
 		}
 	}
 }
@@ -376,7 +386,7 @@ func recordSweep(cases *junitFlag, s *run.Summary, took time.Duration) {
 	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(s.Undecided)) {
 		var b bytes.Buffer
 		printGroups(&b, []run.Group{g}, nil)
-		cases.record(junit.Case{Name: fmt.Sprintf("seed %d: %s", g.Cheapest.Seed, g.Property), Verdict: g.Verdict, Reason: g.Cheapest.Reason, Output: b.String()})
+		cases.record(junit.Case{Name: fmt.Sprintf("%s: %s", g.Cheapest.Name(), g.Property), Verdict: g.Verdict, Reason: g.Cheapest.Reason, Output: b.String()})
 	}
 }
 
@@ -439,8 +449,9 @@ func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map
 		Unanswered run.Tally            `json:"unanswered,omitzero"`
 		Waived     run.Tally            `json:"waived,omitzero"`
 		Forced     run.Tally            `json:"forced,omitzero"`
+		Search     *searchTotals        `json:"search,omitempty"`
 	}{
 		s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served,
-		s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage, s.Passed(), s.Expected, s.Unanswered, s.Waived, s.Forced,
+		s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage, s.Passed(), s.Expected, s.Unanswered, s.Waived, s.Forced, totalsOfSearch(s),
 	})
 }

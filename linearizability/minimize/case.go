@@ -27,6 +27,7 @@ func caseOf(r *run.Result) *runCase {
 	c.plan.Shows = nil
 	c.base.Plan, c.base.Script = nil, nil
 	c.base.Faults, c.base.Workload = "", ""
+	c.base.Branches = "" // the plan has their faults
 	slices.SortStableFunc(c.steps, func(a, b workload.Step) int { return int(a.At - b.At) })
 	return c
 }

@@ -181,5 +181,11 @@ func faultText(f *faults.Fault) string {
 	case f.Network != nil:
 		words += fmt.Sprintf(": loses %g, duplicates %g and delays %g of the messages", f.Network.Loss, f.Network.Duplicate, f.Network.Slow)
 	}
+	if f.When != "" {
+		words += ", at the next " + string(f.When)
+	}
+	if f.Kind == faults.Seal || f.Kind == faults.StopRequests {
+		return words
+	}
 	return fmt.Sprintf("%s, for %d ms", words, f.For)
 }

@@ -16,7 +16,7 @@ func (r *Result) writeInputs(dir string) (replay string, err error) {
 	stored := *r.Run
 	s := &stored.Settings
 	s.Faults, s.Workload = filepath.Join(dir, run.PlanFile), filepath.Join(dir, run.ScriptFile)
-	if r.Faults == 0 {
+	if r.Faults == 0 && r.Run.Plan.RushOps == 0 {
 		s.Faults = "none"
 	}
 	if err := r.adopt(dir); err != nil {

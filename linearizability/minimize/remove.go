@@ -34,6 +34,7 @@ func withoutClients(c *runCase, from, to int) *runCase {
 // account for most of the cost of a run.
 func (m *minimizer) remove(ctx context.Context) {
 	m.Try(ctx, withoutNetwork)
+	m.Try(ctx, withoutRushOps)
 	m.Try(ctx, withoutPurges)
 	m.RemoveChunks(ctx, func(c *runCase) int { return len(c.steps) }, withoutSteps)
 	m.RemoveChunks(ctx, func(c *runCase) int { return len(c.plan.Faults) }, withoutFaults)
@@ -49,6 +50,16 @@ func withoutNetwork(c *runCase) *runCase {
 	}
 	plan := c.plan
 	plan.Network = sim.Network{}
+	return c.withPlan(plan)
+}
+
+// withoutRushOps lets the rushes divide whatever is left of the workload.
+func withoutRushOps(c *runCase) *runCase {
+	if c.plan.RushOps == 0 {
+		return nil
+	}
+	plan := c.plan
+	plan.RushOps = 0
 	return c.withPlan(plan)
 }
 

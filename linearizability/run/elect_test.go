@@ -16,7 +16,7 @@ func TestLeadershipTransfers(t *testing.T) {
 	for seed := uint64(1); seed <= runs; seed++ {
 		s := Settings{Seed: seed, Vary: true, Fixed: "variant", Replicas: 3 + 2*int(seed%4/3), Ops: 100, NoTrace: true}
 		require.NoError(t, s.Draw())
-		plan, err := s.draw()
+		plan, err := s.drawBranched()
 		require.NoError(t, err)
 		random := sim.Split(seed, "elect")
 		for at := int64(0); at < span(&s); at += random.Int64N(100) {

@@ -14,11 +14,13 @@ import (
 	"purgelab/internal/batch"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/search"
 	"purgelab/linearizability/verdict"
 )
 
 // Outcome is what one run contributes to the summary of a sweep.
 type Outcome struct {
+	// Seed is the run's number in the sweep. That is its seed, unless it is a branch of a search.
 	Seed       uint64              `json:"seed"`
 	Operations int                 `json:"operations"`
 	Steps      uint64              `json:"steps"`
@@ -38,6 +40,8 @@ type Outcome struct {
 	Unanswered bool `json:"unanswered,omitempty"`
 	// Waived is set if the run has a violation that the contract allows; see Result.Waived.
 	Waived bool `json:"waived,omitempty"`
+	// Search is set in a search.
+	Search *search.Report `json:"search,omitempty"`
 }
 
 // Executor runs seeds and calls report with the outcome of each. For a run that did not pass, it
@@ -58,9 +62,12 @@ func (r *Result) decided() bool {
 
 func (w *Sweep) outcome(r *Result) *Outcome {
 	o := &Outcome{
-		Seed: r.Settings.Seed, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
+		Seed: r.number, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
 		Coverage: r.Coverage, Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked), Unanswered: r.Unanswered(),
 		Waived: len(r.Waived) > 0,
+	}
+	if w.Round != nil {
+		o.Search = r.searchReport()
 	}
 	if r.Verdict == verdict.Pass || o.Unanswered {
 		return o
@@ -70,6 +77,8 @@ func (w *Sweep) outcome(r *Result) *Outcome {
 		failure.Property, failure.Reason = r.undecided()
 	}
 	failure.Check, failure.Violation = r.checkOf(failure.Property), r.verdicts().First(failure.Property)
+	failure.Branch = w.branchOf(o.Seed)
+	w.shortenReplay(&failure, r)
 	failure.Trace = r.separateTraceFailure(failure)
 	if w.reports(r) {
 		o.Red = &failure
@@ -90,7 +99,7 @@ func (r *Result) undecided() (property, reason string) {
 
 // Execute simulates one run for each seed in this process, up to w.Jobs in parallel, and passes each
 // outcome to report. It is an Executor, and saves no progress for resuming. Of w's other fields it
-// uses only Settings, Out, Traces and Observe.
+// uses only Settings, Round, Out, Traces and Observe.
 func (w *Sweep) Execute(ctx context.Context, seeds iter.Seq[uint64], report func(*Outcome) error) error {
 	var (
 		mu      sync.Mutex
@@ -128,18 +137,18 @@ func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) 
 			err = fmt.Errorf("panic: %v\n%s", v, debug.Stack())
 		}
 		if err != nil {
-			err = fmt.Errorf("seed %d: %w", seed, err)
+			err = fmt.Errorf("%s: %w", w.describe(seed), err)
 		}
 	}()
 	if ctx.Err() != nil {
 		return nil, nil
 	}
-	s := w.Settings
-	s.Seed = seed
+	s := w.Settings.forRun(seed, w.branchOf(seed))
 	s.NoTrace = w.Traces == nil && (w.Out == "" || w.Observe == nil && !failing.Load())
-	if r, err = run(ctx, s, w.open); err != nil {
+	if r, err = run(ctx, s, w.open, func(o *sim.Options) { o.Features = o.Features || w.Round != nil }); err != nil {
 		return nil, err
 	}
+	r.number = seed
 	failing.Store(w.reports(r))
 	if !w.reports(r) || w.Out == "" || !s.NoTrace || r.abandoned {
 		return r, nil
@@ -163,7 +172,7 @@ func (w *Sweep) finish(ctx context.Context, jobs int, runs []*Result, report fun
 	}
 	for _, r := range runs {
 		if w.Out != "" && w.reports(r) {
-			if err := r.replace(w.RunDir(r.Settings.Seed)); err != nil {
+			if err := r.replace(w.RunDir(r.number)); err != nil {
 				return err
 			}
 		}

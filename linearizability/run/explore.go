@@ -182,6 +182,7 @@ func (s *Settings) recreates() bool {
 // target describes the run's cluster to the fault class that aims at its steps.
 func (s *Settings) target() faults.Target {
 	t := faults.Target{Replicas: s.Replicas, Compacts: s.CompactOps > 0, Unsynced: s.Messages == "replicated" || s.Bookmarks == "replicated"}
+	t.Seals = s.rejoins() && (t.Unsynced || s.tuning()["repairs"] > 0)
 	t.Stores = len(s.storeReplicas()) > 0
 	switch {
 	case s.Design == "advance":

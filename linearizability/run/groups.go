@@ -14,6 +14,7 @@ import (
 	"purgelab/internal/output"
 	"purgelab/internal/textfile"
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/run/search"
 	"purgelab/linearizability/verdict"
 )
 
@@ -24,6 +25,8 @@ type Group struct {
 	Shape    string          `json:"shape"`
 	Verdict  verdict.Verdict `json:"verdict"`
 	Seeds    []uint64        `json:"seeds"`
+	// Branches are those of Seeds that are the numbers of a search's branches.
+	Branches []uint64 `json:"branches,omitempty"`
 	// Cheapest is the run with the fewest steps.
 	Cheapest Failure `json:"cheapest"`
 	// Others lists the properties, other than that of Cheapest, that a run of the group violates
@@ -65,6 +68,9 @@ func Groups(list []Failure) []Group {
 		}
 		g := &out[k]
 		g.Seeds, g.Others = append(g.Seeds, r.Seed), append(g.Others, r.Property)
+		if r.Branch != nil {
+			g.Branches = append(g.Branches, r.Seed)
+		}
 		if cheaper(&r, &g.Cheapest) {
 			g.Cheapest = r
 		}
@@ -159,6 +165,7 @@ type runLine struct {
 	Operations int             `json:"operations"`
 	Steps      uint64          `json:"steps"`
 	Millis     int64           `json:"simulatedMilliseconds"`
+	Branch     *search.Recipe  `json:"branch,omitempty"` // see Failure
 }
 
 // bufferLine buffers a one-line summary of a finished run. The summary is written to runs.jsonl when
@@ -167,7 +174,7 @@ func (w *Sweep) bufferLine(o *Outcome) {
 	if w.Out == "" {
 		return
 	}
-	l := runLine{Seed: o.Seed, Verdict: verdict.Pass, Operations: o.Operations, Steps: o.Steps, Millis: o.Millis}
+	l := runLine{Seed: o.Seed, Verdict: verdict.Pass, Operations: o.Operations, Steps: o.Steps, Millis: o.Millis, Branch: w.branchOf(o.Seed)}
 	if o.Unanswered {
 		l.Verdict, l.Unanswered = verdict.Undecided, true
 	}
@@ -209,7 +216,7 @@ func (w *Sweep) dropLines(sum *Summary) error {
 	var kept []string
 	for _, line := range strings.SplitAfter(strings.TrimPrefix(string(text), textfile.BOM), "\n") {
 		var l runLine
-		if json.Unmarshal([]byte(line), &l) == nil && l.Seed >= w.From && l.Seed <= w.To && sum.Done[l.Seed-w.From] {
+		if json.Unmarshal([]byte(line), &l) == nil && l.Seed >= w.From && l.Seed <= sum.To && sum.Done[l.Seed-w.From] {
 			kept = append(kept, line)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"purgelab/linearizability/run/faults"
 )
 
-func planOf(f faults.Fault) *faults.Plan { return &faults.Plan{Faults: []faults.Fault{f}} }
+func planOf(list ...faults.Fault) *faults.Plan { return &faults.Plan{Faults: list} }
 
 func TestPausedLeaderIsReplaced(t *testing.T) {
 	r := requirePass(t, Settings{Seed: 1, Ops: 400, Tune: "async-fsync=1", Plan: planOf(faults.Fault{At: 800, For: 900, Kind: faults.Pause, Replicas: []int{0}})})

@@ -50,6 +50,7 @@ func (s *Settings) flags(explicit []string) []string {
 	}
 	word("workload", s.Workload, "")
 	word("faults", s.Faults, string(faults.None))
+	word("branches", s.Branches, "")
 	word("defect", s.Defect, "")
 	word("purge-ack", s.PurgeAck, "applied")
 	num("recreate", s.Recreate, 0)

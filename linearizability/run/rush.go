@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"purgelab/impl/sim"
+	"purgelab/linearizability/run/faults"
 	"purgelab/model/op"
 )
 
@@ -52,6 +53,17 @@ func (s *Settings) rushCount() int {
 	return 0
 }
 
+// placeRushes returns a plan that keeps the rushes in their places when the run is repeated from its files. The written
+// workload has another length than s.Ops if clients have read back, or if the plan has stopped their requests.
+func (s *Settings) placeRushes(p *faults.Plan) *faults.Plan {
+	if s.rushCount() == 0 || s.Script != nil || p.RushOps > 0 {
+		return p
+	}
+	placed := *p
+	placed.RushOps = s.Ops
+	return &placed
+}
+
 func (s *Settings) rushDiskBytes() int64 {
 	return max(int64(s.tuning()["disk-kib"])<<10, leastRushDisk)
 }
@@ -73,8 +85,9 @@ func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *si
 	c, f := m.cluster, m.newFilling(s, s.rushDiskBytes())
 	f.faulty = true
 	for k := 1; k <= n && stuck == nil && err == nil; k++ {
-		due := func() bool { return m.script.chosen >= k*s.Ops/(n+1) && c.Faults.Healthy() }
-		if err = m.work(ctx, s, due); err != nil || len(c.Refusals) > 0 || !c.Sound() || !c.Faults.Healthy() {
+		begin := k * cmp.Or(m.plan.RushOps, s.Ops) / (n + 1)
+		due := func() bool { return m.script.chosen >= begin && c.Faults.Healthy() }
+		if err = m.work(ctx, s, due); err != nil || len(c.Refusals) > 0 || !c.Sound() || !c.Faults.Healthy() || m.script.stopped {
 			break
 		}
 		c.Faults.ShrinkDisks(f.diskSizes(s.rushDiskBytes()))
@@ -194,7 +207,7 @@ func (r *rush) yields() bool { return r.left > 0 && r.rand.IntN(5) == 0 }
 
 // next returns the next request of any client, or false at the end of the rush.
 func (r *rush) next() (sim.Order, bool) {
-	if r.left == 0 {
+	if r.left == 0 || r.script.stopped {
 		return sim.Order{}, false
 	}
 	r.left--

@@ -24,6 +24,7 @@ type script struct {
 	orders      []sim.Order   // remaining requests of the removal on full disks
 	rush        *rush         // chooses the requests while it is set
 	paused      bool          // the workload waits for the end of a rush
+	stopped     bool          // the plan has ended the workload
 	chosen      int           // requests of the workload so far
 	outcome     sim.Outcome   // of the last call
 	appended    op.Position   // of the last acknowledged append
@@ -78,6 +79,9 @@ func (s *script) nextInRush(client int, at int64) (sim.Order, bool) {
 }
 
 func (s *script) nextOfWorkload(client int, at int64) (sim.Order, bool) {
+	if s.stopped {
+		return sim.Order{}, false
+	}
 	c, ok := s.choose(client, at)
 	if !ok {
 		return sim.Order{}, false

@@ -14,6 +14,7 @@
 //	validate.go  trace validation with TLC
 //	files.go     run.json, history.jsonl, trace.ndjson
 //	sweep.go     many seeds in parallel, resumable
+//	search.go    a sweep that branches runs at rare states; branches.go applies the branches
 //
 // A run fails if its history is not linearizable, if an invariant is violated, if a
 // replica refuses its own undamaged disk, or if the cluster does not become quiescent
@@ -57,7 +58,9 @@ type Settings struct {
 	CompactOps int `json:"compactOps,omitempty"`
 	// Faults is a fault class or the path of a plan. The default is none.
 	Faults string `json:"faults"`
-	Defect string `json:"defect,omitempty"`
+	// Branches, if not empty, change the plan that the seed generates from some moments on; see search.Branch.
+	Branches string `json:"branches,omitempty"`
+	Defect   string `json:"defect,omitempty"`
 	// Variant is a comma-separated list of variants of the design; see replica.Variants.
 	Variant string `json:"variant,omitempty"`
 
@@ -184,6 +187,9 @@ func (s *Settings) Complete() error {
 	if s.volatile() && s.Recreate > 0 {
 		return fmt.Errorf("recreate %d: design %s cannot recreate partitions under a replicated policy", s.Recreate, s.Design)
 	}
+	if err := s.checkBranches(); err != nil {
+		return err
+	}
 	if err := s.loadPlan(); err != nil || s.Plan == nil {
 		return err
 	}
@@ -212,10 +218,9 @@ func (s *Settings) inPlace() bool { return s.Variant == replica.VariantInPlace }
 // rejoins reports whether a replica that lost its state can rejoin.
 func (s *Settings) rejoins() bool { return s.Design != "reset-record" }
 
-// draw generates a fault plan for the fault class that s.Faults names.
-func (s *Settings) draw() (p *faults.Plan, err error) {
-	class := faults.Class(s.Faults)
-	if r := sim.Split(s.Seed, "faults"); class == faults.Aimed {
+// draw generates a fault plan of the given class for the run.
+func (s *Settings) draw(seed uint64, class faults.Class) (p *faults.Plan, err error) {
+	if r := sim.Split(seed, "faults"); class == faults.Aimed {
 		p = faults.DrawAimed(s.target(), span(s), r)
 	} else if class == faults.Rare {
 		p = faults.DrawRare(s.target(), span(s), r)
@@ -223,17 +228,17 @@ func (s *Settings) draw() (p *faults.Plan, err error) {
 		return nil, err
 	}
 	if s.CompactOps > 0 {
-		p.SpoilTransfers(class, span(s), sim.Split(s.Seed, "transfers"))
+		p.SpoilTransfers(class, span(s), sim.Split(seed, "transfers"))
 	}
 	if !s.rejoins() {
 		return p.Keeping(), nil
 	}
-	p.LoseMemory(class, s.Replicas, span(s), sim.Split(s.Seed, "memory"))
-	p.LoseBases(class, span(s), sim.Split(s.Seed, "bases"))
-	p.FailSteps(s.tuning()["failing-steps"], s.Replicas, span(s), sim.Split(s.Seed, "steps"))
-	p.RotAtRest(s.tuning()["rot-at-rest"], s.Replicas, span(s), sim.Split(s.Seed, "rest"))
-	p.ForgetNames(sim.Split(s.Seed, "names"))
-	p.LoseProposals(class, s.Replicas, span(s), sim.Split(s.Seed, "proposals"))
+	p.LoseMemory(class, s.Replicas, span(s), sim.Split(seed, "memory"))
+	p.LoseBases(class, span(s), sim.Split(seed, "bases"))
+	p.FailSteps(s.tuning()["failing-steps"], s.Replicas, span(s), sim.Split(seed, "steps"))
+	p.RotAtRest(s.tuning()["rot-at-rest"], s.Replicas, span(s), sim.Split(seed, "rest"))
+	p.ForgetNames(sim.Split(seed, "names"))
+	p.LoseProposals(class, s.Replicas, span(s), sim.Split(seed, "proposals"))
 	return p, nil
 }
 

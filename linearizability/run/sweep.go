@@ -13,6 +13,7 @@ import (
 	"purgelab/impl/sim"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/invariant"
+	"purgelab/linearizability/run/search"
 	"purgelab/linearizability/verdict"
 )
 
@@ -21,6 +22,11 @@ type Sweep struct {
 	Settings Settings // Seed is ignored
 	From, To uint64   // both included
 	Jobs     int      // runs at a time; one per core when 0
+	// Budget, if not 0, makes the sweep a search that may do the work of so many average seeds; see package search.
+	// It begins with the seed From, which To must equal.
+	Budget int
+	// Round has the runs that an Executor makes in a search, and is otherwise nil. Run sets it.
+	Round *search.Round
 	// Out is a directory for the state of the sweep, which lets it resume after an
 	// interrupt, and for one subdirectory per failed or undecided run. If it is empty,
 	// nothing is written.
@@ -46,6 +52,7 @@ type Sweep struct {
 
 // Failure describes a run that failed or is undecided.
 type Failure struct {
+	// Seed is the run's number in the sweep. That is its seed, unless Branch is set.
 	Seed     uint64          `json:"seed"`
 	Verdict  verdict.Verdict `json:"verdict"`
 	Property string          `json:"property"`
@@ -59,6 +66,7 @@ type Failure struct {
 	Symptoms []string          `json:"symptoms,omitempty"` // one per failed check; see Groups
 	Steps    uint64            `json:"steps"`              // length of the run
 	Replay   string            `json:"replay"`
+	Branch   *search.Recipe    `json:"branch,omitempty"` // set if the run is a branch of a search
 	Dir      string            `json:"dir,omitempty"`
 	// Trace is the result of trace validation, if the trace was not accepted and Property
 	// names something else.
@@ -72,11 +80,16 @@ func (r *Failure) Expected() bool { return len(r.Violated) > 0 && len(r.Causes) 
 type Tally struct {
 	Runs int    `json:"runs"`
 	Seed uint64 `json:"seed"`
+	// Branch is as in Failure.
+	Branch *search.Recipe `json:"branch,omitempty"`
 }
 
-func (t Tally) with(seed uint64) Tally {
+// First is what output calls the run that t names.
+func (t Tally) First() string { return runName(t.Seed, t.Branch) }
+
+func (t Tally) with(seed uint64, branch *search.Recipe) Tally {
 	if t.Runs == 0 || seed < t.Seed {
-		t.Seed = seed
+		t.Seed, t.Branch = seed, branch
 	}
 	t.Runs++
 	return t
@@ -120,6 +133,8 @@ type Summary struct {
 	Forced Tally `json:"forced,omitzero"`
 	// Checkers counts the histories by the checkers that decided them.
 	Checkers map[string]int `json:"checkers,omitempty"`
+	// Search is set in a search. To and Done then grow with each round.
+	Search *search.State `json:"search,omitempty"`
 }
 
 // ExpectedRuns returns the number of runs that s.Expected counts.
@@ -162,10 +177,14 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 	if err := w.Settings.Complete(); err != nil {
 		return nil, err
 	}
+	if err := w.checkSearch(); err != nil {
+		return nil, err
+	}
 	sum, err := w.resume()
 	if err != nil {
 		return nil, err
 	}
+	sum.nextRound()
 	if err := w.dropLines(sum); err != nil {
 		return nil, err
 	}
@@ -177,9 +196,22 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 		sum.sort()
 		return sum, w.save(sum)
 	}
+	err = w.runRound(ctx, sum)
+	for err == nil && ctx.Err() == nil && !sum.Stopped && sum.Search != nil && sum.Search.Round.First != w.Round.First {
+		err = w.runRound(ctx, sum)
+	}
+	sum.sort()
+	return sum, errors.Join(err, w.save(sum))
+}
+
+// runRound makes the runs that sum lacks. Only a search has more than one round.
+func (w *Sweep) runRound(ctx context.Context, sum *Summary) error {
 	execute := w.Executor
 	if execute == nil {
 		execute = w.Execute
+	}
+	if sum.Search != nil {
+		w.Round = new(sum.Search.Round)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -192,7 +224,7 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 		}
 	}
 	var mu sync.Mutex
-	err = execute(ctx, left, func(o *Outcome) error {
+	return execute(ctx, left, func(o *Outcome) error {
 		mu.Lock()
 		defer mu.Unlock()
 		// A call that never returns keeps a core busy until the process exits.
@@ -202,8 +234,6 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 		}
 		return w.add(sum, o)
 	})
-	sum.sort()
-	return sum, errors.Join(err, w.save(sum))
 }
 
 // RunDir returns the output directory for a run that did not pass, or "" if w.Out is empty.
@@ -211,16 +241,25 @@ func (w *Sweep) RunDir(seed uint64) string {
 	if w.Out == "" {
 		return ""
 	}
-	return filepath.Join(w.Out, fmt.Sprintf("seed-%d", seed))
+	if w.branchOf(seed) != nil {
+		return filepath.Join(w.Out, fmt.Sprint(branchPrefix, seed))
+	}
+	return filepath.Join(w.Out, fmt.Sprint(seedPrefix, seed))
 }
 
 // add adds the outcome of a run to the summary, unless its seed is counted already.
 func (w *Sweep) add(sum *Summary, o *Outcome) error {
-	if o.Seed < w.From || o.Seed > w.To {
-		return fmt.Errorf("sweep: received the outcome of seed %d, which is not in %d..%d", o.Seed, w.From, w.To)
+	if o.Seed < w.From || o.Seed > sum.To {
+		return fmt.Errorf("sweep: received the outcome of seed %d, which is not in %d..%d", o.Seed, w.From, sum.To)
 	}
 	if sum.Done[o.Seed-w.From] {
 		return nil
+	}
+	if sum.Search != nil {
+		if err := checkReport(o); err != nil {
+			return err
+		}
+		sum.Search.Add(o.Seed, o.Search)
 	}
 	sum.Done[o.Seed-w.From] = true
 	sum.Runs++
@@ -249,22 +288,25 @@ func (w *Sweep) add(sum *Summary, o *Outcome) error {
 		}
 	}
 	if o.Unanswered {
-		sum.Unanswered = sum.Unanswered.with(o.Seed)
+		sum.Unanswered = sum.Unanswered.with(o.Seed, w.branchOf(o.Seed))
 	}
 	if o.Waived {
-		sum.Waived = sum.Waived.with(o.Seed)
+		sum.Waived = sum.Waived.with(o.Seed, w.branchOf(o.Seed))
 	}
 	if o.Effects.Stalled > 0 {
-		sum.Forced = sum.Forced.with(o.Seed)
+		sum.Forced = sum.Forced.with(o.Seed, w.branchOf(o.Seed))
 	}
 	if x := o.Expected; x != nil {
 		if sum.Expected == nil {
 			sum.Expected = map[string]Tally{}
 		}
 		cause := x.Causes[x.Property]
-		sum.Expected[cause] = sum.Expected[cause].with(o.Seed)
+		sum.Expected[cause] = sum.Expected[cause].with(o.Seed, w.branchOf(o.Seed))
 	}
 	w.bufferLine(o)
+	if !sum.Stopped {
+		sum.nextRound() // at once, so that the saved progress of an unfinished search always lacks a run
+	}
 	if w.Progress != nil {
 		w.Progress(sum)
 	}

@@ -17,6 +17,7 @@ import (
 	"purgelab/internal/output"
 	"purgelab/internal/strictjson"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/search"
 )
 
 // This file keeps a sweep's directory: its progress, a line per run, and the runs that did not pass.
@@ -27,6 +28,9 @@ const (
 	stateFile  = "sweep.json"
 	stateEvery = 50
 )
+
+// The directory of a run has one of these prefixes, and the run's number.
+const seedPrefix, branchPrefix = "seed-", "branch-"
 
 var (
 	stateKind = output.Beginning("the progress of a sweep", `\x{feff}?\{\s*"flags":`)
@@ -88,9 +92,11 @@ func runDirs(dir string) ([]seedDir, error) {
 	}
 	var runs []seedDir
 	for _, e := range entries {
-		seed, _ := strconv.ParseUint(strings.TrimPrefix(e.Name(), "seed-"), 10, 64)
-		if path := filepath.Join(dir, e.Name()); path == (&Sweep{Out: dir}).RunDir(seed) {
-			runs = append(runs, seedDir{seed, path})
+		for _, prefix := range []string{seedPrefix, branchPrefix} {
+			seed, _ := strconv.ParseUint(strings.TrimPrefix(e.Name(), prefix), 10, 64)
+			if e.Name() == fmt.Sprint(prefix, seed) {
+				runs = append(runs, seedDir{seed, filepath.Join(dir, e.Name())})
+			}
 		}
 	}
 	return runs, nil
@@ -103,7 +109,7 @@ func (w *Sweep) claim() error {
 		return err
 	}
 	for _, run := range runs {
-		if run.seed < w.From || run.seed > w.To {
+		if run.seed < w.From || run.seed > w.lastNumber() {
 			continue
 		}
 		if err := CheckDir(run.dir); err != nil {
@@ -118,6 +124,9 @@ func (w *Sweep) resume() (*Summary, error) {
 	fresh := &Summary{
 		Flags: w.Settings.Flags(), Versions: Versions(), From: w.From, To: w.To,
 		Traces: w.Traces != nil, Done: make([]bool, w.To-w.From+1), Faults: map[faults.Kind]int{}, Checkers: map[string]int{},
+	}
+	if w.Budget > 0 {
+		fresh.Done, fresh.Search = nil, search.New(w.From, w.Budget)
 	}
 	inputs, err := w.hashInputs()
 	if err != nil {
@@ -134,7 +143,9 @@ func (w *Sweep) resume() (*Summary, error) {
 		return nil, fmt.Errorf("sweep: %w", err)
 	case old == nil:
 		return fresh, w.claim()
-	case !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || old.To != w.To || len(old.Done) != len(fresh.Done):
+	case old.budget() != w.Budget:
+		return nil, fmt.Errorf("sweep: %s holds a sweep with --search %d, not --search %d: choose another directory", w.Out, old.budget(), w.Budget)
+	case !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || w.Budget == 0 && old.To != w.To || uint64(len(old.Done)) != old.To-old.From+1:
 		return nil, fmt.Errorf("sweep: %s holds a sweep of seeds %d..%d with flags %v, not of seeds %d..%d with flags %v: choose another directory",
 			w.Out, old.From, old.To, old.Flags, w.From, w.To, fresh.Flags)
 	case old.Traces != fresh.Traces:

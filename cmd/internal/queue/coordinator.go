@@ -22,6 +22,8 @@ import (
 const (
 	// taskOps is the number of operations in a task: about half a second of work.
 	taskOps = 6000
+	// maxSearchRuns limits a task of a search, whose outcomes list their features, so that its result fits in a message.
+	maxSearchRuns = 4
 	// minBacklog is the minimum number of tasks kept in the queue while seeds remain.
 	minBacklog = 64
 	// maxLosses is how often in a row the queue may run empty, or exceed the server's limits, without a valid result.
@@ -201,6 +203,9 @@ func (c *coordinator) taskSize() int {
 	size := taskOps / cmp.Or(w.Settings.Ops, 300) // Ops is 0 if each seed chooses it
 	if w.Traces != nil {
 		size *= 3 // each task starts TLC
+	}
+	if w.Round != nil {
+		return max(1, min(size, maxSearchRuns, len(w.Round.Runs)/minBacklog))
 	}
 	return max(1, min(size, maxTaskSeeds, int((w.To-w.From)/minBacklog)))
 }

@@ -14,6 +14,7 @@ import (
 	"purgelab/impl/transfer"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/search"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/workload"
 )
@@ -48,6 +49,8 @@ type job struct {
 	// Plan and Script are the contents of the files that Settings names.
 	Plan   string `json:"plan,omitempty"`
 	Script string `json:"script,omitempty"`
+	// Round is set in a search, each of whose rounds is a sweep of its own for the workers.
+	Round *search.Round `json:"round,omitempty"`
 	// Traces, if not empty, asks for trace validation; see Fingerprint.
 	Traces string `json:"traces,omitempty"`
 	// SpecFlag is the coordinator's --spec argument. A worker only repeats it in replay commands.
@@ -116,7 +119,7 @@ func encodeJob(h header, w *run.Sweep, traces string) ([]byte, error) {
 			return nil, err
 		}
 	}
-	j := job{header: h, Settings: *s, Checker: s.Checker, Plan: plan.String(), Script: script.String(), Traces: traces}
+	j := job{header: h, Settings: *s, Checker: s.Checker, Plan: plan.String(), Script: script.String(), Round: w.Round, Traces: traces}
 	if w.Traces != nil {
 		j.SpecFlag = w.Traces.SpecFlag
 	}

@@ -282,3 +282,23 @@ func BenchmarkCoordinator(b *testing.B) {
 	b.ReportMetric(perCore, "seeds/s/core")
 	b.ReportMetric(rate/perCore, "workers")
 }
+
+// The workers make each round of a search, and return the directories of its failed branches.
+func TestSearchGivesTheLocalResult(t *testing.T) {
+	suite.Integration(t)
+	t.Parallel()
+	w := run.Sweep{Settings: run.Settings{Ops: 20, Replicas: 1, Defect: "checkpoint-before-sync"}, From: 1, To: 1, Budget: 1, Out: t.TempDir()}
+	f := newFixture(t)
+	f.work()
+	got, err := f.coordinate(w)()
+	require.NoError(t, err)
+	i := slices.IndexFunc(got.Reds, func(r run.Failure) bool { return r.Branch != nil })
+	require.GreaterOrEqual(t, i, 0)
+	record, err := run.ReadRecord(got.Reds[i].Dir)
+	require.NoError(t, err)
+	require.Equal(t, got.Reds[i].Branch.Branches, record.Settings.Branches)
+
+	require.NoError(t, run.ClearSweep(w.Out))
+	require.NoDirExists(t, got.Reds[i].Dir)
+	f.requireLocalResult(w, got)
+}

@@ -211,7 +211,7 @@ func (w *Worker) parseJob(data []byte) (sweep run.Sweep, err error) {
 	if err := decode(data, &j, w.queue.build); err != nil {
 		return sweep, err
 	}
-	sweep.Jobs = 1
+	sweep.Jobs, sweep.Round = 1, j.Round
 	if sweep.Settings, err = j.settings(); err != nil || j.Traces == "" {
 		return sweep, err
 	}

@@ -67,6 +67,9 @@ func (r *Run) Section() report.Run {
 			ReadOperations: r.operations, ReadEvents: r.events, Faults: r.faultIntervals(),
 		},
 	}
+	if s.Branches != "" {
+		out.Settings = append(out.Settings, report.Setting{Name: "branches", Value: s.Branches})
+	}
 	if s.Tune != "" {
 		out.Settings = append(out.Settings, report.Setting{Name: "tune", Value: s.Tune})
 	}

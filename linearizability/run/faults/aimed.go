@@ -29,6 +29,8 @@ type Target struct {
 	Unordered bool
 	// Stores means that some replicas keep their messages in a store.
 	Stores bool
+	// Seals means that a fault of the kind Seal can take effect.
+	Seals bool
 }
 
 // weighted is a generator with its relative chance of being part of a plan.

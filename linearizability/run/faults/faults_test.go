@@ -61,6 +61,8 @@ func TestClassesUseTheirKinds(t *testing.T) {
 	for _, k := range Kinds {
 		if k.spec().draw.weight > 0 {
 			require.Positive(t, seen[Rare][k], k)
+		} else if k == Seal || k.spec().harmless { // only a branch draws them
+			require.Zero(t, seen[All][k]+seen[Rare][k], k)
 		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect && k != RotAtRest { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers, RotAtRest
 			require.Positive(t, seen[All][k], k)
 		}
@@ -94,6 +96,9 @@ func TestBadPlans(t *testing.T) {
 		{`{"faults": [{"kind": "partition"}]}`, "kind partition: replicas must list at least one replica"},
 		{`{"faults": [{"kind": "process-crash", "replicas": [4]}]}`, "replica 4: expected 0 (the leader) to 3"},
 		{`{"faults": [{"kind": "partition", "replicas": [1], "oneWay": "up"}]}`, `oneWay "up": expected in or out; omit it to cut both directions`},
+		{`{"faults": [{"kind": "seal", "when": "Joining"}]}`, `when "Joining": expected one of [copying after-copying`},
+		{`{"faults": [{"kind": "stop-requests", "for": 5}]}`, "kind stop-requests: it has no duration"},
+		{`{"rushOps": -1}`, "rushOps -1: expected 0 to"},
 		{`{"faults": [{"kind": "storm"}]}`, "kind storm: the field network is required"},
 		{`{"faults": [{"kind": "spoil-transfer"}]}`, "kind spoil-transfer: the field transfers is required"},
 		{`{"faults": [{"kind": "crash-at", "replicas": [1]}]}`, "call must be at least 1 and within cannot be negative, got call 0 and within 0"},

@@ -7,6 +7,9 @@ import (
 // Injection executes a plan on a cluster. It counts only the faults that took effect, such
 // as a partition that dropped a message or a crash that hit a running machine.
 type Injection struct {
+	// StopRequests, if not nil, ends the workload for a fault of that kind.
+	StopRequests func()
+
 	c       *sim.Cluster
 	plan    *Plan
 	effect  map[Kind]int
@@ -23,13 +26,13 @@ type repair struct {
 }
 
 // Inject schedules the faults of plan p on cluster c. notify, if not nil, is called whenever a fault
-// begins or ends.
+// begins or ends. The cluster needs the options of Plan.Prepare.
 func Inject(c *sim.Cluster, p *Plan, notify func()) *Injection {
 	in := &Injection{c: c, plan: p, effect: map[Kind]int{}, notify: notify, base: c.Faults.DiskSpeed()}
 	c.Links.Set(p.Network)
 	for i := range p.Faults {
 		f := &p.Faults[i]
-		c.After(f.At*sim.Millisecond, func() { in.begin(f) })
+		c.After(f.At*sim.Millisecond, func() { in.await(f) })
 		if f.Kind == RotAtRest {
 			in.keepCopies(f)
 		}
@@ -90,14 +93,26 @@ func (in *Injection) replicas(f *Fault) []int {
 	return out
 }
 
-func (in *Injection) begin(f *Fault) {
-	if in.stopped {
+// await begins a fault whose time has come, or lets it wait for its cue.
+func (in *Injection) await(f *Fault) {
+	if f.When == "" {
+		in.begin(f)
 		return
 	}
-	if k := f.Kind.spec(); k.inject != nil {
+	in.c.AtCue(f.When, func() { in.begin(f) })
+}
+
+func (in *Injection) begin(f *Fault) {
+	k := f.Kind.spec()
+	if in.stopped && !k.harmless {
+		return
+	}
+	if k.inject != nil {
 		k.inject(in, f, in.replicas(f))
 	}
-	in.changed()
+	if !k.harmless {
+		in.changed()
+	}
 }
 
 func (in *Injection) partition(f *Fault, ids []int) { in.cut(f, in.linksAcross(ids, f.OneWay)) }

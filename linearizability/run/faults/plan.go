@@ -42,6 +42,8 @@ type Fault struct {
 	At   int64 `json:"at"`
 	For  int64 `json:"for"` // duration
 	Kind Kind  `json:"kind"`
+	// When, if not empty, delays the fault until a replica gives this cue, at or after At.
+	When sim.Cue `json:"when,omitempty"`
 	// Replicas are the affected replicas; 0 is the leader.
 	Replicas []int `json:"replicas,omitempty"`
 	// OneWay is the direction of a partition: "in" cuts messages to Replicas, "out" cuts
@@ -85,7 +87,10 @@ type Plan struct {
 	// Shows describes the failure that a stored plan reproduces. A run ignores it.
 	Shows   *Shows      `json:"shows,omitempty"`
 	Network sim.Network `json:"network"`
-	Faults  []Fault     `json:"faults"`
+	// RushOps, if not 0, is the number of requests that the parameter rushes divides into equal parts. The
+	// default is the length of the workload.
+	RushOps int     `json:"rushOps,omitempty"`
+	Faults  []Fault `json:"faults"`
 }
 
 // Shows is the expected result that is stored with a saved fault schedule. A simulation with that
@@ -102,6 +107,9 @@ type Shows struct {
 // maxPlanMiB limits the size of a plan file. It leaves room for the plans that
 // runs of millions of operations write.
 const maxPlanMiB = 256
+
+// maxRushOps is far above the length of any workload.
+const maxRushOps = 1 << 30
 
 // maxListed limits the entries of Fault.Replicas, which may repeat a replica.
 const maxListed = 16
@@ -134,6 +142,9 @@ func Parse(file string, r io.Reader, n int) (*Plan, error) {
 	if e, ok := errors.AsType[*strictjson.Error](err); ok {
 		return nil, fmt.Errorf("faults: %s:%d: %w", file, e.Line, e.Err)
 	}
+	if p.RushOps < 0 || p.RushOps > maxRushOps {
+		return nil, fmt.Errorf("faults: %s: rushOps %d: expected 0 to %d", file, p.RushOps, maxRushOps)
+	}
 	return p, nil
 }
 
@@ -143,6 +154,9 @@ func (f *Fault) check(n int) error {
 	}
 	if f.At < 0 || f.For < 0 {
 		return fmt.Errorf("at %d, for %d: times cannot be negative", f.At, f.For)
+	}
+	if err := f.checkCue(); err != nil {
+		return err
 	}
 	k := f.Kind.spec()
 	if k.name == "" {
@@ -221,6 +235,9 @@ func (p *Plan) Write(w io.Writer) error {
 			return err
 		}
 		fmt.Fprintf(&b, "  \"shows\": %s,\n", shows)
+	}
+	if p.RushOps > 0 {
+		fmt.Fprintf(&b, "  \"rushOps\": %d,\n", p.RushOps)
 	}
 	fmt.Fprintf(&b, "  \"network\": %s,\n  \"faults\": [", network)
 	for i := range p.Faults {

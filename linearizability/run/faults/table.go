@@ -71,6 +71,14 @@ const (
 	// truncates or removes the file, or puts an older copy in its place. With Within, it instead waits that long for the
 	// machine to be idle for a second, and crashes it.
 	RotAtRest Kind = "rot-at-rest"
+	// Seal ends the incarnation of every partition, as an operator would. The next must begin without a loss that no other
+	// fault explains. It takes effect only in the designs ordered and advance, under a replicated policy or with repairs.
+	Seal Kind = "seal"
+	// Trials recovers and seals copies of one replica's disk, after a power loss and other failures. It does so at once, and
+	// within For whenever the replica shows a feature that is new to the run. A run makes no other trials before the first.
+	Trials Kind = "trials"
+	// StopRequests ends the workload. The cluster must then answer the open requests and come to rest without further ones.
+	StopRequests Kind = "stop-requests"
 )
 
 // kind is all that plans, runs and reports know about a Kind.
@@ -81,6 +89,8 @@ type kind struct {
 	crashes  bool // it only takes machines down, which the trace shows at its true time
 	storage  bool // it fails disk calls or damages a partition's data
 	forgets  bool // it destroys a machine's stored state, or replaces it with another's
+	// harmless is set if it disturbs no machine and no link. Clients do not react to it, and it may follow the end of the faults.
+	harmless bool
 	// check, if not nil, validates the fields that only this kind uses.
 	check func(*Fault) error
 	// inject begins a fault on the given machines, counts it if it takes effect, and schedules its end.
@@ -140,6 +150,9 @@ var table = []kind{
 		draw: weighted{6, drawSlowStoreInInstall}, affects: Target.installsIntoStores,
 	},
 	{name: RotAtRest, label: "file corrupted at rest", replicas: oneReplica, storage: true, inject: (*Injection).rotAtRest},
+	{name: Seal, label: "partitions sealed", replicas: noReplicas, check: (*Fault).checkUntimed, inject: (*Injection).seal},
+	{name: Trials, label: "trials on copies of the disk", replicas: oneReplica, harmless: true, inject: (*Injection).makeTrials},
+	{name: StopRequests, label: "requests stopped", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).stopRequests},
 }
 
 // Kinds lists all kinds of fault, in the order in which reports print them.

@@ -1,0 +1,86 @@
+package run
+
+import (
+	"context"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/internal/suite"
+	"purgelab/linearizability/run/search"
+	"purgelab/linearizability/verdict"
+)
+
+func TestSearchIsTheSameOnAnyCoresAndAfterInterrupts(t *testing.T) {
+	suite.Integration(t)
+	small := Sweep{Settings: Settings{Explore: true, Ops: 30, Replicas: 3}, From: 1, To: 1, Budget: 20}
+	alone := small
+	alone.Jobs = 1
+	want, err := alone.Run(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, verdict.Pass, want.Verdict())
+	require.Greater(t, want.Search.Branches, want.Runs/3)
+	require.GreaterOrEqual(t, want.Search.Spent, want.Search.Budget)
+
+	small.Jobs, small.Out = 4, t.TempDir()
+	for _, runs := range []int{5, 12} { // the end of the first round, and the middle of the second
+		ctx, interrupt := context.WithCancel(t.Context())
+		w := small
+		w.Progress = func(s *Summary) {
+			if s.Runs >= runs {
+				interrupt()
+			}
+		}
+		part, err := w.Run(ctx)
+		interrupt()
+		require.NoError(t, err)
+		require.Equal(t, verdict.Undecided, part.Verdict())
+		require.Contains(t, part.Done, false)
+	}
+	other := small
+	other.Budget++
+	_, err = other.Run(t.Context())
+	require.ErrorContains(t, err, "--search 20, not --search 21")
+
+	resumed := 0
+	small.Resumed = func(done int) { resumed = done }
+	got, err := small.Run(t.Context())
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, resumed, 12)
+	require.Equal(t, want, got)
+}
+
+func TestBadSearches(t *testing.T) {
+	for want, w := range map[string]Sweep{
+		"expected a budget from 1 to":          {Budget: -1},
+		"takes only its first seed":            {Budget: 5, From: 1, To: 9},
+		"a search must begin below":            {Budget: 5, From: math.MaxUint64, To: math.MaxUint64},
+		"cannot be combined with a fault plan": {Budget: 5, Settings: Settings{Plan: planOf()}},
+		"cannot be combined with branches":     {Budget: 5, Settings: Settings{Branches: "1:1::1"}},
+	} {
+		_, err := w.Run(t.Context())
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestSearchReachesMoreThanSeeds(t *testing.T) {
+	suite.Nightly(t)
+	const budget = 800
+	w := Sweep{Settings: Settings{Explore: true}, From: 1, To: 1, Budget: budget}
+	sum, err := w.Run(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, slices.Concat(sum.Reds, sum.Undecided))
+
+	seeds := search.New(1, budget)
+	w.Round = new(search.Round) // no run is a branch
+	for seed := uint64(1); seeds.Spent < seeds.Budget; seed++ {
+		require.NoError(t, w.Execute(t.Context(), slices.Values([]uint64{seed}), func(o *Outcome) error {
+			seeds.Add(seed, o.Search)
+			return nil
+		}))
+	}
+	t.Logf("features: %d by the search, and %d by independent seeds", sum.Search.Archive.Len(), seeds.Archive.Len())
+	require.Greater(t, sum.Search.Archive.Len(), seeds.Archive.Len())
+}
