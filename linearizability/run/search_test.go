@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/sim"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run/search"
 	"purgelab/linearizability/verdict"
@@ -65,22 +66,26 @@ func TestBadSearches(t *testing.T) {
 	}
 }
 
-func TestSearchReachesMoreThanSeeds(t *testing.T) {
+func TestSearchReachesMoreStatesThanSeeds(t *testing.T) {
 	suite.Nightly(t)
-	const budget = 800
-	w := Sweep{Settings: Settings{Explore: true}, From: 1, To: 1, Budget: budget}
+	const start, budget = 1000001, 800
+	w := Sweep{Settings: Settings{Explore: true}, From: start, To: start, Budget: budget}
 	sum, err := w.Run(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, slices.Concat(sum.Reds, sum.Undecided))
 
-	seeds := search.New(1, budget)
+	seeds := search.New(start, budget)
 	w.Round = new(search.Round) // no run is a branch
-	for seed := uint64(1); seeds.Spent < seeds.Budget; seed++ {
+	for seed := uint64(start); seeds.Spent < seeds.Budget; seed++ {
 		require.NoError(t, w.Execute(t.Context(), slices.Values([]uint64{seed}), func(o *Outcome) error {
 			seeds.Add(seed, o.Search)
 			return nil
 		}))
 	}
-	t.Logf("features: %d by the search, and %d by independent seeds", sum.Search.Archive.Len(), seeds.Archive.Len())
-	require.Greater(t, sum.Search.Archive.Len(), seeds.Archive.Len())
+	found, bySeeds := &sum.Search.Archive, &seeds.Archive
+	for family := range sim.Families {
+		t.Logf("family %d: %d features by the search, and %d by independent seeds", family, len(found[family]), len(bySeeds[family]))
+	}
+	require.Greater(t, len(found[sim.StateSet]), len(bySeeds[sim.StateSet]))
+	require.Greater(t, len(found[sim.StatePair]), len(bySeeds[sim.StatePair]))
 }

@@ -300,5 +300,9 @@ func TestSearchGivesTheLocalResult(t *testing.T) {
 
 	require.NoError(t, run.ClearSweep(w.Out))
 	require.NoDirExists(t, got.Reds[i].Dir)
-	f.requireLocalResult(w, got)
+	want, err := w.Run(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, want.Search, got.Search)
+	require.Equal(t, run.Groups(want.Reds)[0].Seeds, run.Groups(got.Reds)[0].Seeds)
+	require.Equal(t, want.Reds[i].Replay, got.Reds[i].Replay)
 }
