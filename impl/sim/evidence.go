@@ -76,6 +76,16 @@ type evidence struct {
 
 func (e *evidence) current() *ledger { return &e.ledgers[len(e.ledgers)-1] }
 
+// lastWithLog returns the ledger of the latest incarnation whose base the machine has copied, or nil.
+func (e *evidence) lastWithLog() *ledger {
+	for i := range slices.Backward(e.ledgers) {
+		if e.ledgers[i].base > 0 {
+			return &e.ledgers[i]
+		}
+	}
+	return nil
+}
+
 // beginBoot is called before a replica is opened.
 func (e *evidence) beginBoot(at shard) {
 	e.sealChecked, e.acked = false, 0
@@ -257,11 +267,9 @@ func (e *evidence) checkCounted(report replica.Standing) error {
 
 // checkDiscounted returns an error if an undamaged machine whose log does not count has ever had one.
 func (e *evidence) checkDiscounted(report replica.Standing) error {
-	for _, l := range slices.Backward(e.ledgers) {
-		if l.base > 0 {
-			return fmt.Errorf("its disk holds its log of incarnation %d undamaged, but that log does not count towards a majority (readable: %t, copied: %t)",
-				l.incarnation, report.Evidence.Intact, report.Copied)
-		}
+	if l := e.lastWithLog(); l != nil {
+		return fmt.Errorf("its disk holds its log of incarnation %d undamaged, but that log does not count towards a majority (readable: %t, copied: %t)",
+			l.incarnation, report.Evidence.Intact, report.Copied)
 	}
 	return nil
 }

@@ -85,8 +85,8 @@ func (e *evidence) holdsCommitted(id int, disk *crashfs.Disk, index op.Number, t
 // gaveUp reports whether machine id has given up ops or messages on a full disk, so that no new incarnation can start from its log.
 // Its journal then lacked the removal of what it discarded, or has a gap.
 func (e *evidence) gaveUp(id int, disk *crashfs.Disk) bool {
-	hasGap := func(jr *journal.Journal) bool { return jr.Gap() != "" }
-	return e.lacksRemoval || e.discarded && anyJournal(id, e.current().shard, disk, hasGap)
+	l, hasGap := e.lastWithLog(), func(jr *journal.Journal) bool { return jr.Gap() != "" }
+	return e.lacksRemoval || e.discarded && l != nil && anyJournal(id, l.shard, disk, hasGap)
 }
 
 // checkRemovalReported returns an error if the report after the checkpoint of a discard counts a log without the removal.
