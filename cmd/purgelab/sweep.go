@@ -20,6 +20,7 @@ import (
 	"purgelab/impl/sim"
 	"purgelab/internal/tabular"
 	"purgelab/internal/text"
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/lostwrite"
@@ -348,7 +349,11 @@ func printGroup(b *bytes.Buffer, g *run.Group) {
 	r := &g.Cheapest
 	fmt.Fprintf(b, "%s: %s %s, shortest is %s\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Name())
 	if r.Reason != "" {
-		fmt.Fprintf(b, "  %s\n", rundir.Headline(r))
+		headline, reason := rundir.Headline(r), why(r.Property, r.Reason)
+		fmt.Fprintf(b, "  %s\n", headline)
+		if r.Property == check.Property && reason != headline { // it has the class, and says if the checker doubts itself
+			fmt.Fprintf(b, "  %s\n", reason)
+		}
 	}
 	fmt.Fprintf(b, "  %s\n", r.Replay)
 	if r.Dir != "" {
