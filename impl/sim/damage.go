@@ -63,7 +63,8 @@ func (e *evidence) stopOnCorruption(misled bool) {
 }
 
 // noteDoubts is called before a replica is opened. toldOfDamage is set if it gets a replica.Config.Damaged.
-func (e *evidence) noteDoubts(disk *crashfs.Disk, scars []uint64, toldOfDamage bool) {
+func (e *evidence) noteDoubts(id int, disk *crashfs.Disk, scars []uint64, toldOfDamage bool) {
+	e.lacksRemoval = e.gaveUp(id, disk) // a rejoin may remove the journal with the gap, and leave no log that counts
 	if e.hasScar(disk, scars) || toldOfDamage && !e.isFlagged(disk) {
 		e.misled = true
 	}

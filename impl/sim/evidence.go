@@ -66,7 +66,8 @@ type evidence struct {
 	// These are reasons why the log may not count; see damage.go. lostMember is the member whose files were lost.
 	lost, misled, discarded bool
 	lostMember              uint64
-	// While discarded is set, removal is the op of the last discard, and lacksRemoval says whether the journal lacked one at its discard.
+	// While discarded is set, removal is the op of the last discard, and lacksRemoval says whether the journal lacked one at its
+	// discard, or had a gap at a boot.
 	removal      op.Number
 	lacksRemoval bool
 

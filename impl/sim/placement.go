@@ -191,7 +191,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	}
 	s.exists, s.intents, s.bootedAt, s.verified = true, nil, c.now, false
 	s.evidence.beginBoot(at)
-	s.evidence.noteDoubts(m.Disk, m.scars, s.damaged != nil)
+	s.evidence.noteDoubts(m.ID, m.Disk, m.scars, s.damaged != nil)
 	err = s.Boot(at.incarnation)
 	damage := s.damaged
 	s.damaged = nil

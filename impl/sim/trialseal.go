@@ -61,7 +61,7 @@ var (
 )
 
 func (d *trialDisk) restart() error {
-	d.noteDoubts(d.Disk, d.scars, d.config.Damaged != nil)
+	d.noteDoubts(d.config.ID, d.Disk, d.scars, d.config.Damaged != nil)
 	d.config.FS = d.FS()
 	_, err := d.open(d.config)
 	return err

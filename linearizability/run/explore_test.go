@@ -147,6 +147,7 @@ func TestExploredRegressions(t *testing.T) {
 		"a leader begins a reset before it reports its election":                      {Seed: 9049554, Explore: true},
 		"a replica is down before it has copied the log that it inherits":             {Seed: 10152566, Explore: true},
 		"another program takes the free space while a foreign disk is attached":       {Seed: 10210203, Explore: true},
+		"a replica skips ops, and then rejoins twice":                                 {Seed: 1000980, Explore: true, Branches: "0:2::311732,1195:1::10821,1740:2:skipped:102945,1887:1::784169"},
 		"the leader has compacted the next op of a full follower":                     smallDisks(6801337),
 		"a leader without room refuses requests":                                      smallDisks(6804392),
 		"a disk shrinks below its reserve":                                            smallDisks(6805995),
