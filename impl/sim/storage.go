@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"purgelab/impl/replica"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -127,7 +128,13 @@ func (c *Cluster) restartForDisk(m *machine, err error) bool {
 // explains reports whether injected corruption accounts for a replica's error. A fault that is armed but has
 // not corrupted anything accounts for none.
 func (m *machine) explains(p op.Partition, err error) bool {
-	return m.rotten && p == m.of && errors.Is(err, corrupt.ErrCorrupt)
+	if !m.rotten || p != m.of {
+		return false
+	}
+	if _, wiped := errors.AsType[*replica.LostError](err); wiped { // only damage to its own directories explains that
+		return m.members[p].evidence.hasScar(m.Disk, m.scars)
+	}
+	return errors.Is(err, corrupt.ErrCorrupt)
 }
 
 // mayBeCorrupt reports whether reads from the disk may differ from what was written.

@@ -87,3 +87,11 @@ func TestUnansweredRequestIsNamedWithItsLeader(t *testing.T) {
 		require.Contains(t, v.Text, "for its poll request to partition 0; "+want+"; replica 1 leads, and has applied op")
 	}
 }
+
+// The only replica refuses to start, as it must, after a fault has removed its member record.
+func TestRemovedMemberRecordExplainsALostDisk(t *testing.T) {
+	r, err := Run(t.Context(), Settings{Seed: 1004145, Explore: true})
+	require.NoError(t, err)
+	_, reason := r.FirstFailure()
+	require.True(t, r.Unanswered(), reason)
+}
