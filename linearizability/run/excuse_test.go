@@ -191,7 +191,8 @@ func TestExcusesAreCheckedAndNarrow(t *testing.T) {
 					continue
 				}
 				done := false
-				if r, failed = sweepSeed(t, rightly, seed, c.harm(since, &done)); done {
+				r, failed = sweepSeed(t, rightly, seed, c.harm(since, &done))
+				if done {
 					require.True(t, failed, r.Settings.Replay())
 					return
 				}

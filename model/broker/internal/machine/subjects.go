@@ -31,7 +31,8 @@ func (p *History) indexSubjects() {
 	p.subjects = map[string]*Subject{}
 	var all []*Subject
 	for _, m := range p.Messages {
-		if m.peers = p.subjects[m.Subject]; m.peers == nil {
+		m.peers = p.subjects[m.Subject]
+		if m.peers == nil {
 			m.peers = &Subject{}
 			p.subjects[m.Subject], all = m.peers, append(all, m.peers)
 		}
