@@ -128,7 +128,7 @@ type TransferOptions struct {
 // Volatile reports whether, under this configuration, a power loss of all replicas discards the
 // partition's log and restarts its op numbers. That depends on the purge design, and on whether
 // writes are acknowledged before their fsync.
-func (c *Config) Volatile() bool { return !c.design().Rejoins && c.Policy.acksBeforeSync() }
+func (c *Config) Volatile() bool { return c.Policy.acksBeforeSync() && !c.design().Rejoins }
 
 func (c *Config) identity() record.Identity {
 	return record.Identity{Cluster: c.Cluster, Partition: c.Partition, Replica: uint32(c.ID), Incarnation: max(c.Incarnation, 1)}

@@ -104,8 +104,8 @@ func (m *member) describe(v *View) {
 	}
 	v.Agreeing, v.Syncing = m.raft.hasWork(), m.raft.stage == written && m.raft.batch.MustSync
 	v.Idle = !m.hasWork() && !m.sched.delayed() && len(m.answers.unsent) == 0
-	v.Fencing = !m.store.status().Fenced
-	v.Outage, v.Removal = m.store.status().Outage, m.store.status().Removal.Add(m.upkeep.removal.status)
+	store := m.store.status()
+	v.Fencing, v.Outage, v.Removal = !store.Fenced, store.Outage, store.Removal.Add(m.upkeep.removal.status)
 	v.DiskFull = m.disk.full || m.ops.needsSnapshot() || !m.raft.leading && m.disk.reportsFull() || m.raft.leading && m.followers.needFullOne()
 	v.AwaitsRoom = m.ops.awaitsRoom() || m.disk.shortage.ticks > 0 || m.ops.needsSnapshot()
 	v.NoRoom, v.Discarded = m.disk.noRoom(), m.discards.Record() != nil || m.discards.Saved()

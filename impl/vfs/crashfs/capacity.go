@@ -66,16 +66,17 @@ func (d *Disk) fitting(n *node, offset int64, length int) int {
 	if d.capacity == (Capacity{}) {
 		return length
 	}
-	blockBytes, free := d.capacity.BlockBytes, d.Free()
-	exceeds := func(length int) bool {
+	blockBytes := d.capacity.BlockBytes
+	needs := func(length int) int64 {
 		end := offset + int64(length)
 		touched := blocksBelow(end, blockBytes) - offset/blockBytes
-		return (touched-n.data.allocated(offset, end, blockBytes))*blockBytes > free
+		return (touched - n.data.allocated(offset, end, blockBytes)) * blockBytes
 	}
-	if length == 0 || !exceeds(length) {
+	if length == 0 || needs(length) == 0 { // Free walks the whole disk
 		return length
 	}
-	return sort.Search(length, func(i int) bool { return exceeds(i + 1) })
+	free := d.Free()
+	return sort.Search(length, func(i int) bool { return needs(i+1) > free })
 }
 
 // blocksBelow returns the number of blocks that begin below an offset.

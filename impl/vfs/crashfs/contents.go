@@ -195,12 +195,3 @@ func (c *Contents) unshare() {
 		c.extents[i].shared = true
 	}
 }
-
-// clone returns a copy that shares no memory.
-func (c *Contents) clone() Contents {
-	extents := slices.Clone(c.extents)
-	for i, e := range extents {
-		extents[i] = extent{offset: e.offset, data: bytes.Clone(e.data)}
-	}
-	return Contents{size: c.size, extents: extents, holes: c.holes}
-}

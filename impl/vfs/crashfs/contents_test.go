@@ -25,10 +25,8 @@ func TestContentsAgreeWithASlice(t *testing.T) {
 			case 0:
 				files[i].resize(at)
 				resize(i, at)
-			case 1:
+			case 1, 2:
 				files[i], plain[i] = files[other].share(), bytes.Clone(plain[other])
-			case 2:
-				files[i], plain[i] = files[other].clone(), bytes.Clone(plain[other])
 			default:
 				p := bytes.Repeat([]byte{byte(r.IntN(4))}, int(1+position()/4))
 				files[i].write(p, at)

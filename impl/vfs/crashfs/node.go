@@ -10,6 +10,8 @@ type node struct {
 	id   uint64 // creation order, which fixes the order of random draws
 	dir  bool
 	mark uint64 // the last tree walk that visited this node
+	// order is its position in the last walk that copied the disk.
+	order int
 
 	// File state.
 	data Contents // what the cache shows
@@ -108,7 +110,7 @@ func (n *node) syncNames() {
 		n.syncRest()
 		return
 	}
-	n.stable = append(n.stable[:0:0], n.cur...)
+	n.stable = append(n.stable[:0], n.cur...)
 	clear(n.pending)
 	n.pending = n.pending[:0]
 }

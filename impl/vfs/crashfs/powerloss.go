@@ -153,30 +153,27 @@ func (n *node) keepNames(draw func(i int) bool) {
 
 // reachable returns, in order of creation, the files and directories (inodes) that can be reached
 // from the root. It includes those that are unlinked now but could reappear after a power loss.
-func (d *Disk) reachable() []*node { return d.reachableWithout(nil) }
-
-// reachableWithout is like reachable, but does not follow the names that omit accepts, unless that is nil.
-func (d *Disk) reachableWithout(omit func(name string) bool) []*node {
+func (d *Disk) reachable() []*node {
 	d.visit++
 	var out []*node
-	var walk func(name string, n *node)
-	walk = func(name string, n *node) {
-		if n == nil || n.mark == d.visit || omit != nil && omit(name) {
+	var walk func(n *node)
+	walk = func(n *node) {
+		if n == nil || n.mark == d.visit {
 			return
 		}
 		n.mark = d.visit
 		out = append(out, n)
 		for _, e := range n.cur {
-			walk(e.name, e.n)
+			walk(e.n)
 		}
 		for _, e := range n.stable {
-			walk(e.name, e.n)
+			walk(e.n)
 		}
 		for _, op := range n.pending {
-			walk(op.to, op.n)
+			walk(op.n)
 		}
 	}
-	walk(".", d.root)
+	walk(d.root)
 	slices.SortFunc(out, func(a, b *node) int { return cmp.Compare(a.id, b.id) })
 	return out
 }
