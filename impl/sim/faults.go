@@ -6,6 +6,7 @@ import (
 
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
+	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
 
@@ -17,6 +18,8 @@ type Faults struct {
 	power  powerSwitch
 	pauses *pauses
 	resets ResetWatch // or nil
+	// broke is called for each disk call that a fault rule affects.
+	broke func(*machine, *faultfs.Error)
 
 	baseLoss        *baseLoss // see LoseBase; nil if it is not armed
 	baseRot         *baseRot  // see RotBase; nil if it is not armed

@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs/faultfs"
 )
 
 // With Options.Features, the simulator follows each replica through the table of its states, and through the actions of
@@ -25,6 +27,8 @@ const (
 	StateAction
 	// ActionPair is two actions that follow each other on one replica, as in "StageState, PowerLoss".
 	ActionPair
+	// BrokenCall is a fault of the disk at a call, as in "short-write at journal.write". A trace has no action for most of them.
+	BrokenCall
 
 	// Families is the number of families.
 	Families
@@ -43,10 +47,13 @@ type Visit struct {
 }
 
 // Cue is a change of a replica for which a fault can wait. It is an action, such as "CommitInstall", the entry into a
-// state, such as "awaiting-room", or the exit from one, such as "after-joining".
+// state, such as "awaiting-room", the exit from one, such as "after-joining", or "broken-call".
 type Cue string
 
-const leaving = "after-"
+const (
+	leaving        = "after-"
+	brokenCall Cue = "broken-call"
+)
 
 var (
 	// routineActions occur for most requests. They would hide which of the others follow each other.
@@ -72,7 +79,7 @@ func Cues() (list []Cue) {
 	for _, a := range slices.Concat(routineActions, notableActions) {
 		list = append(list, Cue(a))
 	}
-	return list
+	return append(list, brokenCall)
 }
 
 // course is what the features need of a replica's past.
@@ -214,6 +221,21 @@ func (f *features) followAction(e *observe.Event) {
 	}
 }
 
+// followBrokenCall takes a disk call of machine m that a fault rule has affected.
+func (c *Cluster) followBrokenCall(m *machine, e *faultfs.Error) {
+	f := c.features
+	if f == nil {
+		return
+	}
+	c.inspector.trials.forgetCalls(e.Label)
+	f.give(brokenCall)
+	feature := fmt.Sprint(e.Rule.Action, " at ", cmp.Or(string(e.Label), e.Op))
+	if m.booting {
+		feature = "booting: " + feature
+	}
+	f.record(Visit{Replica: m.ID, Cue: brokenCall}, BrokenCall, feature)
+}
+
 func (f *features) isNew(v sight) bool {
 	if f.sights[v] {
 		return false
@@ -222,16 +244,23 @@ func (f *features) isNew(v sight) bool {
 	return true
 }
 
-// visit records a feature of partition h, unless the run has shown it before.
+// visit records a feature of partition h, and asks for a trial if it is new.
 func (f *features) visit(v Visit, h int, family Family, feature string) {
+	if f.record(v, family, feature) {
+		s := &f.machines[v.Replica].members[h]
+		s.trialsDue = f.now < s.trialsUntil
+	}
+}
+
+// record adds a visit, and returns false instead if the run has shown the feature before.
+func (f *features) record(v Visit, family Family, feature string) bool {
 	if f.seen[feature] {
-		return
+		return false
 	}
 	f.seen[feature] = true
 	v.Family, v.Feature, v.At, v.Late = family, feature, f.now/Millisecond, f.patient
 	f.visits = append(f.visits, v)
-	s := &f.machines[v.Replica].members[h]
-	s.trialsDue = f.now < s.trialsUntil
+	return true
 }
 
 // role returns the words that precede the states of a feature.

@@ -18,15 +18,20 @@ type inspector struct {
 	listener Listener // or nil
 
 	prober     prober
+	trials     callTrials
 	sealsTried map[sealPoint]bool // see trialseal.go
 	trialSteps int64              // recoveries and failures on copies of disks so far
 }
 
 func newInspector(machines *fleet, listener Listener) *inspector {
-	return &inspector{
+	k := &inspector{
 		env: machines.env, fleet: machines, listener: listener,
 		prober: prober{rand: Split(machines.o.Seed, "probe"), calls: map[vfs.Label]int{}}, sealsTried: map[sealPoint]bool{},
 	}
+	if machines.o.ProbesFrom > 0 {
+		k.trials.calls = map[vfs.Label]int{}
+	}
+	return k
 }
 
 // auditTick checks invariants after each clock tick of machine m's replica of partition h. It shows

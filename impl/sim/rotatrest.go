@@ -96,15 +96,29 @@ func (f *Faults) drawOwner(m *machine, r *rand.Rand) (op.Partition, bool) {
 	return op.Partition(h), h != noShard && m.members[h].Replica != nil && f.mayCorrupt(m, h)
 }
 
-// rotAnyFile damages a file of the given replica, and returns what it did, or "". It prefers the newest log of
-// each directory, and the end of a file, because recovery treats those specially.
+// rotAnyFile damages a file of the given replica, and returns what it did, or "".
 func (f *Faults) rotAnyFile(m *machine, of op.Partition, r *rand.Rand) string {
 	dir := metaDir
 	if of != meta.OwnPartition {
 		dir = f.runningShard(m, int(of)).dir()
 	}
-	var files, newest []site // at is the number of bytes before any zeros at the end
-	m.Disk.WalkContents(func(file string, _ uint64, isDir bool, data crashfs.Contents) {
+	files := drawFiles(m.Disk, dir, r)
+	damage := fileDamages[r.IntN(len(fileDamages))]
+	for _, i := range r.Perm(len(files)) { // few files have an older version
+		if what := damage(m, files[i].nearEnd(r), r); what != "" {
+			m.rotten, m.rottenAt, m.of = true, f.now, of
+			f.Effects.Rotten++
+			return what
+		}
+	}
+	return ""
+}
+
+// drawFiles returns the end of each file below dir, without any zeros there. Half of the time it returns only the newest log of
+// each directory, because recovery treats those specially.
+func drawFiles(disk *crashfs.Disk, dir string, r *rand.Rand) (files []site) {
+	var newest []site
+	disk.WalkContents(func(file string, _ uint64, isDir bool, data crashfs.Contents) {
 		if isDir || !strings.HasPrefix(file, dir+"/") {
 			return
 		}
@@ -118,17 +132,13 @@ func (f *Faults) rotAnyFile(m *machine, of op.Partition, r *rand.Rand) string {
 		}
 	})
 	if len(newest) > 0 && r.IntN(2) > 0 {
-		files = newest
+		return newest
 	}
-	damage := fileDamages[r.IntN(len(fileDamages))]
-	for _, i := range r.Perm(len(files)) { // few files have an older version
-		x := files[i]
-		x.at -= 1 + r.Int64N(min(x.at, 16<<r.IntN(10)))
-		if what := damage(m, x, r); what != "" {
-			m.rotten, m.rottenAt, m.of = true, f.now, of
-			f.Effects.Rotten++
-			return what
-		}
-	}
-	return ""
+	return files
+}
+
+// nearEnd takes the end of a file, and returns one of its bytes. It prefers the last ones, which a torn write can reach.
+func (x site) nearEnd(r *rand.Rand) site {
+	x.at -= 1 + r.Int64N(min(x.at, 16<<r.IntN(10)))
+	return x
 }

@@ -85,6 +85,7 @@ func (f *Faults) brokeCall(m *machine, e *faultfs.Error) {
 	if f.o.RareProbes && n == &f.Effects.DiskFaults && e.Label != "" {
 		f.checkRetries(m, e)
 	}
+	f.broke(m, e)
 	if f.resets != nil {
 		f.resets.FaultHit(m.ID, e.Label)
 	}

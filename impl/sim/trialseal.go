@@ -1,18 +1,12 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
-	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/impl/storage/corrupt"
-	"purgelab/impl/storage/record"
-	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
@@ -26,30 +20,7 @@ type sealPoint struct {
 	voter, copying, inherited, damaged, discarded bool
 }
 
-// trialDisk is a copy of a replica's disk, with what the simulator knows about it.
-type trialDisk struct {
-	*crashfs.Disk
-	evidence
-	scars  []uint64
-	config replica.Config
-	home   string // the path of the data directory that was active
-	open   func(replica.Config) (Member, error)
-}
-
-// trialStep is something that happens to the copy of a disk before it is sealed.
-type trialStep struct {
-	name string
-	do   func(*trialDisk) error
-}
-
 var (
-	restart       = trialStep{"a restart", (*trialDisk).restart}
-	powerLoss     = trialStep{"a power loss", (*trialDisk).losePower}
-	corruptMember = trialStep{"corruption of the member record", (*trialDisk).corruptMember}
-	wrongRead     = trialStep{"a stop on a wrong read", (*trialDisk).stopOnWrongRead}
-	rebuild       = trialStep{"an operator's rebuild", (*trialDisk).rebuild}
-	cutJournal    = trialStep{"the loss of the newest journal file", (*trialDisk).cutJournal}
-
 	// A machine that has lost data must not forget that in a second failure.
 	secondFailures = [][]trialStep{{powerLoss, restart}, {corruptMember, restart}}
 	// After a checkpoint, the disk shows which ops the journal must have. A replica must notice and remember that it has
@@ -59,52 +30,6 @@ var (
 		{wrongRead, restart}, {wrongRead, restart, cutJournal},
 	}
 )
-
-func (d *trialDisk) restart() error {
-	d.noteDoubts(d.config.ID, d.Disk, d.scars, d.config.Damaged != nil)
-	d.config.FS = d.FS()
-	_, err := d.open(d.config)
-	return err
-}
-
-func (d *trialDisk) losePower() error {
-	d.PowerLossAs(nil)
-	d.config.BootID++
-	d.evidence.losePower()
-	return nil
-}
-
-func (d *trialDisk) corruptMember() error {
-	file := d.config.Dir + "/member"
-	if inode, ok := d.Inode(file); ok && d.Rot(file, 0, 1) == nil {
-		d.scars = append(slices.Clip(d.scars), inode)
-	}
-	return nil
-}
-
-func (d *trialDisk) stopOnWrongRead() error {
-	d.config.Damaged = fmt.Errorf("%w: a read returned wrong bytes", corrupt.ErrCorrupt)
-	who := host.Identity(d.config.ID, d.config.Partition, d.current().incarnation)
-	return record.Write(d.FS(), "sim.trial.flag", path.Join(d.home, corruptionFlag), who, nil)
-}
-
-func (d *trialDisk) rebuild() error {
-	d.config.Damaged = errRebuild
-	return nil
-}
-
-// cutJournal removes the journal's last file. No replica can notice that it has lost ops after its checkpoint.
-func (d *trialDisk) cutJournal() error {
-	d.loseData()
-	d.current().owed = min(d.current().owed, d.checkpoint)
-	dir := path.Join(d.home, "journal")
-	names, err := d.FS().List(dir)
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".log") })
-	if err != nil || len(names) == 0 {
-		return err
-	}
-	return d.FS().Remove("sim.trial.cut", path.Join(dir, slices.Max(names)))
-}
 
 // describeTrial returns the words for some steps and the seal that follows them.
 func describeTrial(steps []trialStep) string {
@@ -164,15 +89,18 @@ func (k *inspector) trySeals(m *machine, h int) {
 }
 
 // trySeal makes one trial seal of a replica whose view is v, and returns the report that it has checked.
-func (k *inspector) trySeal(m *machine, h int, v *replica.View, steps ...trialStep) (report replica.Standing) {
-	s := &m.members[h]
-	d := trialDisk{Disk: m.copyDisk(), evidence: s.evidence, scars: m.scars, config: *s.config, home: path.Join(s.config.Dir, v.Home), open: k.hosts.Open}
-	d.ledgers = slices.Clone(d.ledgers)
+func (k *inspector) trySeal(m *machine, h int, v *replica.View, steps ...trialStep) replica.Standing {
+	d := k.newTrialDisk(m, h, m.copyDisk())
+	d.home = path.Join(d.config.Dir, v.Home)
+	return k.sealCopy(m, h, d, steps)
+}
+
+// sealCopy takes a copy of a replica's disk through some steps, seals it, and returns the report that it has checked.
+func (k *inspector) sealCopy(m *machine, h int, d *trialDisk, steps []trialStep) (report replica.Standing) {
 	k.trialSteps += int64(1 + len(steps))
-	d.config.Rand, d.config.Sink, d.config.Executed, d.config.Damaged = Split(k.o.Seed, "trial-seal"), nil, nil, nil
 	var err error
-	for _, step := range steps {
-		err = errors.Join(err, step.do(&d))
+	for i := 0; i < len(steps) && err == nil; i++ {
+		err = steps[i].do(d)
 	}
 	if err == nil {
 		d.config.FS = d.FS()
@@ -182,7 +110,7 @@ func (k *inspector) trySeal(m *machine, h int, v *replica.View, steps ...trialSt
 	if err == nil {
 		failed, err = d.check(m.ID, report, d.Disk, d.scars, true)
 	}
-	if err != nil && !m.explains(op.Partition(h), err) {
+	if err != nil && !m.explains(op.Partition(h), err) && !d.explains(err) {
 		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed.after(describeTrial(steps))})
 	}
 	return report

@@ -103,7 +103,11 @@ func (b *fork) draw() (added []Fault, keepsRest bool) {
 	return added, true
 }
 
+// move draws a move. One in four aims at a random replica, since a rare state may matter only when another replica needs this one.
 func (b *fork) move() []Fault {
+	if b.r.IntN(4) == 0 {
+		b.Replica = 1 + b.r.IntN(b.Replicas)
+	}
 	var draws []func(*fork) []Fault
 	for _, m := range moves {
 		draws = append(draws, slices.Repeat([]func(*fork) []Fault{m.draw}, m.weight)...)
