@@ -148,6 +148,10 @@ func (r *Reserve) Release() bool {
 	return reserve.Release(volume{&r.blocks, u, 0})
 }
 
+// ReleaseAfter is Release for a call that has failed the given number of times in a row. It frees more and more
+// after many failures, so that a call which the reserve cannot help soon gives up.
+func (r *Reserve) ReleaseAfter(failures int) bool { return reserve.ReleaseAfter(failures, r.Release) }
+
 // Wrap returns a wrapper of fs that handles a full disk: a call that fails for lack of space
 // releases some of the disk space that r has set aside, and is retried. fs must be on the same file
 // system as r's directory.

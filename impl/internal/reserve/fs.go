@@ -20,8 +20,8 @@ func Wrap(fs vfs.FS, o Owner) vfs.FS { return reservedFS{fs, o} }
 
 // retry runs call until it no longer fails for lack of space, or the ballast is gone.
 func retry(o Owner, call func() error) error {
-	for {
-		if err := call(); !errors.Is(err, vfs.ErrNoSpace) || !o.Release() {
+	for failures := 1; ; failures++ {
+		if err := call(); !errors.Is(err, vfs.ErrNoSpace) || !ReleaseAfter(failures, o.Release) {
 			return err
 		}
 	}

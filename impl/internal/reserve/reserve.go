@@ -18,10 +18,12 @@ const (
 	maxDefaultBytes = 256 << 20
 	// The ballast takes half of the reserve, and at most maxBallast.
 	maxBallast = 8 << 20
-	// MaxStep is the most that one failed write releases. It releases an eighth of a smaller ballast, and at least
-	// minStep. Another program may take what the write leaves of that.
+	// MaxStep is the most that Release frees. It frees an eighth of a smaller ballast, and at least minStep. Another
+	// program may take what a write leaves of that.
 	MaxStep = 256 << 10
 	minStep = 512
+	// singleSteps is the number of failures of one call that each release a single step.
+	singleSteps = 12
 )
 
 // Volume is a file system with a ballast.
@@ -60,4 +62,17 @@ func Release(v Volume) bool {
 	ballast := v.Ballast()
 	step := min(max(ballast/8, minStep), MaxStep)
 	return ballast > 0 && v.ResizeBallast(ballast, max(0, ballast-step)) == nil
+}
+
+// ReleaseAfter frees space for a call that has failed the given number of times in a row, and reports whether it freed any.
+// release frees one step.
+//
+// The largest ballast has about 80 steps, and some calls fail whatever it frees, such as a write that exceeds it. After
+// singleSteps failures, each further one therefore releases twice as many steps as the last.
+func ReleaseAfter(failures int, release func() bool) (freed bool) {
+	const mostDoublings = 16 // enough for any ballast, although another caller may refill it meanwhile
+	for steps := 1 << min(max(0, failures-singleSteps), mostDoublings); steps > 0 && release(); steps-- {
+		freed = true
+	}
+	return freed
 }

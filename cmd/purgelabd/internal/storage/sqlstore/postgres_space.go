@@ -27,7 +27,7 @@ type postgresKeeper struct {
 
 func (k *postgresKeeper) admit(context.Context, int64) (bool, error) { return false, nil }
 
-func (k *postgresKeeper) makeRoom(context.Context, bool) bool { return false }
+func (k *postgresKeeper) makeRoom(context.Context, int) bool { return false }
 
 func (k *postgresKeeper) isFull(err error) bool {
 	full := hasCode(err, diskFull)

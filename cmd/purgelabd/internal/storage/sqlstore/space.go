@@ -21,9 +21,9 @@ type housekeeper interface {
 	// isFull reports whether an error of the driver means that there is no space.
 	isFull(err error) bool
 	// makeRoom gives up some reserved space after a write that may use it has failed for lack of it. It
-	// reports whether the write should be repeated. first is true at its first failure. The caller has the
-	// turn to write.
-	makeRoom(ctx context.Context, first bool) bool
+	// reports whether the write should be repeated. failures counts its failures so far. The caller has
+	// the turn to write.
+	makeRoom(ctx context.Context, failures int) bool
 	// reclaim runs in the background: at startup, after a removal, and when a write has found no space.
 	reclaim(ctx context.Context) error
 }

@@ -76,8 +76,8 @@ func (k *fileKeeper) isFull(err error) bool {
 		(has("i/o error") || has("unable to open")) && k.reserve.Measure().Spare < 0
 }
 
-func (k *fileKeeper) makeRoom(ctx context.Context, first bool) bool {
-	return k.checkpoint(ctx) == nil && first || k.reserve.Release()
+func (k *fileKeeper) makeRoom(ctx context.Context, failures int) bool {
+	return k.checkpoint(ctx) == nil && failures == 1 || k.reserve.ReleaseAfter(failures)
 }
 
 // checkpoint copies the write-ahead log into the file, and empties it.

@@ -62,8 +62,8 @@ func (s *Store) withTurn(ctx context.Context, write func() error) error {
 
 // withRoom repeats a call that fails for lack of space, while the housekeeper can give up some.
 func (s *Store) withRoom(ctx context.Context, call func() error) error {
-	for first := true; ; first = false {
-		if err := call(); !errors.Is(err, store.ErrFull) || ctx.Err() != nil || !s.keeper.makeRoom(ctx, first) {
+	for failures := 1; ; failures++ {
+		if err := call(); !errors.Is(err, store.ErrFull) || ctx.Err() != nil || !s.keeper.makeRoom(ctx, failures) {
 			return err
 		}
 	}
