@@ -23,7 +23,7 @@ var doubts = map[string]struct{ inGroup, alone Worth }{
 	"Superseded":     {Readable, Readable},
 	"MemberLost":     {Readable, Counts},
 	"BehindState":    {Readable, Counts},
-	"BesideUnusable": {Readable, Counts},
+	"BesideUnusable": {Readable, Readable},
 	"OldRecord":      {Readable, Counts},
 }
 

@@ -76,6 +76,8 @@ func Judge(f Facts) (_ Worth, reason string) {
 		return Readable, "no member record says that it was in use"
 	case f.Superseded:
 		return Readable, "the machine may have acknowledged ops of a later incarnation"
+	case f.BesideUnusable:
+		return Readable, "it may be an unfinished install or the empty log of a new member, and the log that was in use is unusable"
 
 	case f.Alone: // the remaining doubts concern what other replicas have sent or still hold
 		return Counts, "it is the partition's only log"
@@ -83,8 +85,6 @@ func Judge(f Facts) (_ Worth, reason string) {
 		return Readable, "without its member record, it may be the unfinished copy of a joining member"
 	case f.BehindState:
 		return Readable, "it ends before an op that was applied"
-	case f.BesideUnusable:
-		return Readable, "it may be an unfinished install, and the log that was in use is unusable"
 	case f.OldRecord:
 		return Readable, "the release that set it aside also vouched for unfinished copies"
 	}

@@ -45,6 +45,24 @@ func TestAloneWithADamagedState(t *testing.T) {
 	}
 }
 
+// A sole replica has set its log aside, and runs as a new member with an empty one. If both its member record and the
+// old log are then damaged, the empty log must not pass for the only one.
+func TestAloneDoesNotTakeItsEmptyLogForTheDamagedOne(t *testing.T) {
+	for _, damaged := range []string{"p0/gen-3/checkpoint", "p0/journal/start"} {
+		c := newClusterOf(t, 1, func(cfg *Config) { compacting(cfg); cfg.Policy = allReplicated })
+		c.elect()
+		c.history(30, 3)
+		c.history(12, 0)
+		c.powerLoss()
+		require.True(t, c.replicas[0].View().Joining)
+		c.crash(1, false)
+		require.NoError(t, errors.Join(c.disks[0].Rot("p0/member", 0, 1), c.disks[0].Rot(damaged, 20, 1)))
+		err := c.boot(1)
+		require.ErrorIs(t, err, corrupt.ErrCorrupt)
+		require.ErrorContains(t, err, damaged)
+	}
+}
+
 // Whichever look at the damaged file meets a disk error, a sole replica reports that error or the damage.
 func TestAloneNamesItsDamageDespiteADiskError(t *testing.T) {
 	const damaged = "p0/gen-3/checkpoint"
