@@ -231,7 +231,9 @@ func TestSourceOfTheBase(t *testing.T) {
 	require.Equal(t, journal.Bootstrap, x.View().Base, "no log has survived")
 
 	// Without peers, a replica that cannot open the chosen log must say why.
-	require.ErrorContains(t, open([]int{d.from}, func(b *Base) { b.Last++ }).err, "has no log of incarnation 1")
+	shorter := open([]int{d.from}, func(b *Base) { b.Last++ }).err
+	require.ErrorContains(t, shorter, "has no log of incarnation 1")
+	require.ErrorIs(t, shorter, corrupt.ErrCorrupt)
 	require.ErrorContains(t, open([]int{d.from}, func(b *Base) { b.Past = nil }).err, "has no directory")
 }
 

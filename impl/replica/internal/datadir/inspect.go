@@ -83,7 +83,11 @@ func (d *Dir) checkSnapshot(name string, jr *journal.Journal) error {
 	}
 	defer e.Close()
 	if applied := e.Facts().Applied; applied < compacted {
-		return fmt.Errorf("the journal was compacted up to op %d, but the checkpoint covers only op %d", compacted, applied)
+		err := fmt.Errorf("the journal was compacted up to op %d, but the checkpoint covers only op %d", compacted, applied)
+		if jr.Gap() != "" { // the replica has skipped those ops on a full disk
+			return err
+		}
+		return fmt.Errorf("%w: %w", corrupt.ErrCorrupt, err)
 	}
 	discarded, _, err := discard.Split(e.Extra())
 	if discarded == nil {

@@ -29,8 +29,8 @@ type Source struct {
 }
 
 // OpenSource opens an ended incarnation's log in d, so that the next incarnation can copy it. The
-// argument gives the last op and term of the log that the metadata plane chose. OpenSource fails if
-// no log in d matches.
+// argument gives the last op and term of the log that the metadata plane chose. The machine has
+// reported that log, so the disk is corrupt if no log in d matches.
 func (d *Dir) OpenSource(want evidence.Evidence) (*Source, error) {
 	var candidates []string
 	switch err := d.Load(); {
@@ -60,7 +60,8 @@ func (d *Dir) OpenSource(want evidence.Evidence) (*Source, error) {
 		}
 		return s, nil
 	}
-	return nil, fmt.Errorf("base: %s has no log of incarnation %d that ends at op %d of term %d", d.Path, d.Identity.Incarnation, want.Last, want.Term)
+	return nil, fmt.Errorf("%w: base: %s has no log of incarnation %d that ends at op %d of term %d",
+		corrupt.ErrCorrupt, d.Path, d.Identity.Incarnation, want.Last, want.Term)
 }
 
 func (s *Source) open(d *Dir, name string) error {
