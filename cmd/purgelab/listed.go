@@ -77,7 +77,7 @@ func printAllowed(b *bytes.Buffer, s *run.Summary) {
 			plural(t.Runs, "run"), t.First(), guarantee.Document)
 	}
 	if t := s.Forced; t.Runs > 0 {
-		fmt.Fprintf(b, "%s needed a forced incarnation, first %s: a replica had given up data on a full disk, and too few other logs counted\n",
+		fmt.Fprintf(b, "%s needed a forced incarnation, first %s: the faults had left no majority of intact logs\n",
 			plural(t.Runs, "run"), t.First())
 	}
 	for _, cause := range slices.Sorted(maps.Keys(s.Expected)) {

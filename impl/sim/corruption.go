@@ -11,7 +11,7 @@ import (
 )
 
 // This file injects silent corruption of durable data. It affects at most a minority of the
-// machines (or the only one), and one partition on each, so that a quorum of good copies remains.
+// machines (or the only one), and one partition on each. It may strike while the partition recovers; see recovery.go.
 //
 //	Rot        a bit flips on the medium
 //	Misplace   a write lands at another offset
@@ -89,7 +89,8 @@ func (f *Faults) rotSite(m *machine, h int, spans []corrupt.Span, r *rand.Rand) 
 	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}
-	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
+	f.noteCorruption(m, op.Partition(h))
+	m.rottenAt = f.now
 	m.scar(x.file)
 	f.Effects.Rotten++
 	switch x.of {
@@ -134,7 +135,8 @@ func (f *Faults) Misplace(id, h int, r *rand.Rand) string {
 	if m.Disk.Put(to.file, to.at, p) != nil || m.Disk.Put(from.file, from.at, make([]byte, n)) != nil {
 		return ""
 	}
-	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
+	f.noteCorruption(m, op.Partition(h))
+	m.rottenAt = f.now
 	m.scar(from.file)
 	m.scar(to.file)
 	f.Effects.Misdirected++
@@ -173,7 +175,8 @@ func (f *Faults) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func())
 	m.of = op.Partition(h)
 	m.doubts++
 	drop := f.BreakDisk(id, rule, func() {
-		m.rotten, m.rottenAt = true, f.now
+		f.noteCorruption(m, m.of)
+		m.rottenAt = f.now
 		if hit != nil {
 			hit()
 		}

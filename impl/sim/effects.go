@@ -54,6 +54,10 @@ type Effects struct {
 	Stale           int `json:"stale"`          // requests refused because their partition was gone
 	// Stalled counts the commands that forced an incarnation because too few logs counted.
 	Stalled int `json:"stalled,omitzero"`
+	// Fenced counts the processes that a commit from before the loss of their log has stopped.
+	Fenced int `json:"fenced,omitzero"`
+	// AmidRecovery counts the corruptions, lost disks and repairs that hit a partition which was already recovering.
+	AmidRecovery int `json:"amidRecovery,omitzero"`
 	// Moves counts snapshot transfers.
 	Moves Moves `json:"moves,omitzero"`
 }
@@ -161,5 +165,7 @@ func (e *Effects) Add(o Effects) {
 	e.Recreated += o.Recreated
 	e.Stale += o.Stale
 	e.Stalled += o.Stalled
+	e.Fenced += o.Fenced
+	e.AmidRecovery += o.AmidRecovery
 	e.Moves.add(&o.Moves)
 }

@@ -71,6 +71,9 @@ type evidence struct {
 	removal      op.Number
 	lacksRemoval bool
 
+	// sealedWithLog is the last incarnation at whose end the log was not missing; see recovery.go.
+	sealedWithLog op.Incarnation
+
 	sealChecked bool           // since the last boot
 	due         observe.Action // the event after which a trial seal is due, or ""
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math/rand/v2"
-	"slices"
 
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
@@ -10,8 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Faults injects faults into the machines and their disks, within the limits that keep a run recoverable. Those of the
-// network are in Links.
+// Faults injects faults into the machines and their disks. Those of the network are in Links.
 type Faults struct {
 	*env
 	*fleet
@@ -88,8 +86,8 @@ func (f *Faults) SetDiskSpeed(d DiskSpeed) {
 // DiskSpeed returns the current speed of the disks.
 func (f *Faults) DiskSpeed() DiskSpeed { return f.o.Disk }
 
-// mayCorrupt reports whether a fault may corrupt machine m's replica of partition p. Corruption is
-// limited to a minority of the machines (or the only one), and to one partition on each.
+// mayCorrupt reports whether a fault may corrupt machine m's replica of partition p. The fault model limits corruption to a
+// minority of the machines (or the only one), and to one partition on each. It does not depend on the state of the partition.
 func (f *Faults) mayCorrupt(m *machine, p int) bool {
 	others := 0
 	for i := range f.machines {
@@ -97,56 +95,15 @@ func (f *Faults) mayCorrupt(m *machine, p int) bool {
 			others++
 		}
 	}
-	if op.Partition(p) != meta.OwnPartition && f.settling(p) {
-		return false
-	}
 	return m.foreign == nil && (!m.mayBeCorrupt() || m.of == op.Partition(p)) && others < max(1, (f.o.Replicas-1)/2)
 }
 
-// settling reports whether partition h is recovering from possible data loss. That is so while it
-// changes to a new incarnation, or while a replica that may have lost writes has yet to rejoin.
-// Only one machine may then have a usable log, so faults must not damage another disk.
-func (f *Faults) settling(h int) bool {
-	if !f.o.mayIncarnate() {
-		return false
+// noteCorruption records that a fault has corrupted or removed data of machine m's replica of partition p.
+func (f *Faults) noteCorruption(m *machine, p op.Partition) {
+	m.rotten, m.of = true, p
+	if p != meta.OwnPartition && f.recovering(int(p)) {
+		f.Effects.AmidRecovery++
 	}
-	if l := &f.shards.lines[h]; l.sealed > 0 && l.sealed >= l.Begun {
-		return true
-	}
-	for id := 1; id <= f.o.Replicas; id++ {
-		if s := &f.machines[id].members[h]; s.Replica != nil {
-			if v := s.Replica.View(); v.Joining || v.Sealed || v.Copying {
-				return true
-			}
-		} else if s.unsettled {
-			return true // the replica is down, and may have no log that counts
-		}
-	}
-	return false
-}
-
-// Healthy reports whether every replica is running as a voter.
-func (f *Faults) Healthy() bool {
-	for i := 1; i <= f.o.Replicas; i++ {
-		x := &f.machines[i]
-		if !x.up || !x.meta.trusted() || !slices.Equal(x.current, f.machines[1].current) {
-			return false
-		}
-		for h := range x.members {
-			s, running := &x.members[h], x.current[f.shards.list[h].partition]
-			if !s.exists || running != h && running != noShard {
-				continue
-			}
-			if running == noShard || s.Replica == nil {
-				return false
-			}
-			v := s.Replica.View()
-			if v.Joining || v.Sealed || v.Copying {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // followTransfer tests that interrupted snapshot transfers resume safely. It is called for each trace event. It

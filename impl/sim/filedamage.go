@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -93,8 +94,8 @@ func contentsOf(disk *crashfs.Disk, file string) (data []byte) {
 	return data
 }
 
-// KeepCopy keeps a copy of a machine's disk, from which a later fault may restore a file.
+// KeepCopy keeps a copy of a machine's own disk, from which a later fault may restore a file.
 func (f *Faults) KeepCopy(id int) {
 	m := &f.machines[id]
-	m.olderCopies = append(m.olderCopies, m.Disk.Clone())
+	m.olderCopies = append(m.olderCopies, cmp.Or(m.foreign, m.Disk).Clone())
 }

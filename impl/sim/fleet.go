@@ -116,18 +116,6 @@ func (f *fleet) Unreadable(id, p int) bool {
 	return errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// Lost reports whether so many replicas of partition p have stopped on injected corruption that no
-// quorum remains.
-func (f *fleet) Lost(p int) bool {
-	missing := 0
-	for id := 1; id <= f.o.Replicas; id++ {
-		if f.Missing(id, p) {
-			missing++
-		}
-	}
-	return 2*missing >= f.o.Replicas
-}
-
 // LastFault describes the last injected crash or error that hit a disk call of a machine, or returns "". If a
 // replica cannot recover, the bug is often in the code that made this call.
 func (f *fleet) LastFault(id int) string {

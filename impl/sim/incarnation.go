@@ -18,8 +18,8 @@ import (
 // Incarnations is an optional interface of a Script, the workload that drives the simulated
 // clients. It tells the workload when one incarnation of a partition ends and the next begins.
 type Incarnations interface {
-	// Ending is called when an incarnation is sealed. lose is the data that may be lost.
-	Ending(at int64, p op.Partition, lose op.Losses)
+	// Ending is called when incarnation i is sealed. lose is the data that may be lost.
+	Ending(at int64, p op.Partition, i op.Incarnation, lose op.Losses)
 	// Forcing is called if an operator decides after Ending to force the successor, which may then lose fsynced writes.
 	Forcing(p op.Partition)
 	// Began is called when the first replica starts the successor, with the reply to
@@ -57,6 +57,9 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	c.Effects.Incarnations++
 	forced := l.forced > 0 && l.forced >= l.running
 	l.running = op.Incarnation(e.Count)
+	if !forced {
+		c.inspector.checkWaited(h, e)
+	}
 	kept := l.acked[:0]
 	for _, ack := range l.acked {
 		if ack.op <= e.Op {
@@ -78,8 +81,7 @@ func (c *Cluster) began(h int, e *observe.Event) {
 // incarnation's log. It is therefore called after a boot, and again whenever that copy advances.
 func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
-	hasBase := s.Inspect()
-	if s.unsettled = !hasBase || s.Replica.View().Joining; !hasBase {
+	if hasBase := s.Inspect(); !hasBase {
 		c.Faults.rotBase(m, h)
 		return
 	}

@@ -1,10 +1,7 @@
 package sim
 
 import (
-	"purgelab/impl/host"
 	"purgelab/impl/meta"
-	"purgelab/impl/replica"
-	"purgelab/model/op"
 )
 
 // baseLoss is a pending fault that strikes while a partition recovers from data loss. It wipes the
@@ -18,8 +15,8 @@ type baseLoss struct {
 // new incarnation continues from one machine's log, which the other replicas copy. The fault wipes
 // that machine's data disk before any copy is complete, and then calls the hit callback.
 //
-// The fault fires at most once. It waits until all machines know of the new incarnation, and the
-// others could continue without an operator. The returned function cancels it.
+// The fault fires at most once. It waits until all machines know of the new incarnation.
+// The returned function cancels it.
 func (f *Faults) LoseBase(down int64, hit func()) (stop func()) {
 	l := &baseLoss{down, hit}
 	f.baseLoss = l
@@ -48,8 +45,7 @@ func (f *Faults) loseBase() {
 }
 
 // baseHolder returns a machine whose disk the LoseBase fault can wipe now, or nil. That machine
-// must hold the only copy of the log from which a partition is recovering after data loss. The
-// other machines must be able to continue without it.
+// must hold the only copy of the log from which a partition is recovering after data loss.
 func (f *Faults) baseHolder() *machine {
 	plane := f.Plane()
 	if plane == nil || f.o.Replicas == 1 {
@@ -61,7 +57,7 @@ func (f *Faults) baseHolder() *machine {
 			continue
 		}
 		m := &f.machines[p.Source.Machine]
-		if m.up && !m.left && f.mayLoseDisk(m) && f.onlyHolder(m, h, p) && f.othersIntact(m, plane) {
+		if m.up && !m.left && f.mayLoseDisk(m) && f.onlyHolder(m, h, p) {
 			return m
 		}
 	}
@@ -81,59 +77,15 @@ func (f *Faults) onlyHolder(m *machine, h int, p *meta.Partition) bool {
 	return true
 }
 
-// othersIntact reports whether every machine except m has an intact log of every
-// partition.
-func (f *Faults) othersIntact(m *machine, plane *meta.State) bool {
-	for id := 1; id <= f.o.Replicas; id++ {
-		x := &f.machines[id]
-		if id == m.ID {
-			continue
-		}
-		if !x.up || !x.meta.trusted() {
-			return false
-		}
-		for _, h := range f.Live() {
-			s, p := &x.members[h], f.shards.planned(plane, f.shards.list[h].partition)
-			if s.Replica == nil || s.Incarnation != p.Incarnation {
-				return false
-			}
-			v := s.Replica.View()
-			if v.Joining || v.Sealed || v.Copying && !f.hasOldLog(x, h, p) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// hasOldLog reports whether machine m still has its own intact log from an earlier incarnation of
-// the partition. It is called during recovery from data loss, while m is copying another machine's
-// log to replace its own.
-func (f *Faults) hasOldLog(m *machine, h int, p *meta.Partition) bool {
-	cfg := f.config(m, f.runningShard(m, h))
-	cfg.FS, cfg.Base = m.Disk.Clone().FS(), host.Base(p)
-	s, err := replica.LastWord(cfg)
-	return err == nil && s.Evidence.Intact && !s.Copied
-}
-
-// mayLoseDisk reports whether a fault may wipe machine m's disk. The machines with corrupt or lost
-// data must remain a minority.
-func (f *Faults) mayLoseDisk(m *machine) bool {
-	others := 0
-	for i := range f.machines {
-		if f.machines[i].mayBeCorrupt() && i != m.ID {
-			others++
-		}
-	}
-	return m.foreign == nil && !m.mayBeCorrupt() && others < max(1, (f.o.Replicas-1)/2)
-}
+// mayLoseDisk reports whether a fault may wipe machine m's disk, which no other fault has corrupted.
+func (f *Faults) mayLoseDisk(m *machine) bool { return !m.mayBeCorrupt() && f.mayCorrupt(m, int(m.of)) }
 
 // loseDisk powers a machine off and empties its data disk.
 func (f *Faults) loseDisk(m *machine, down int64) {
 	f.power.down(m, true)
 	f.emptyDisk(m, ofPartitions)
 	f.syncRoot(m)
-	m.rotten, m.of = true, op.Partition(0)
+	f.noteCorruption(m, 0)
 	for h := range m.members {
 		m.members[h].evidence.loseData()
 	}

@@ -42,7 +42,8 @@ func (f *Faults) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
 	if err != nil {
 		return false // the replica has removed that file itself
 	}
-	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
+	f.noteCorruption(m, op.Partition(h))
+	m.rottenAt = f.now
 	m.members[h].evidence.loseData()
 	if m.store != nil {
 		m.store.lostLog = true
@@ -58,6 +59,7 @@ func (c *Cluster) restartIfFenced(m *machine, err error) bool {
 	if m.store == nil || !m.store.lostLog || !errors.Is(err, engine.ErrFenced) {
 		return false
 	}
+	c.Effects.Fenced++
 	c.down(m, false)
 	c.schedule(diskRestart, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 	return true

@@ -23,12 +23,13 @@ type operator struct {
 	*env
 	*fleet
 	admin   *admin
-	faults  *Faults                 // knows which repairs are safe
+	faults  *Faults                 // limits the rebuilds
 	replace func(m *machine, h int) // restarts a replica as a new member
 
-	rand    *rand.Rand
-	repairs int // so far
-	seals   int // of Options.RecoverySeals so far
+	rand     *rand.Rand
+	amidRand *rand.Rand // chooses the repairs of a partition that is recovering
+	repairs  int        // so far
+	seals    int        // of Options.RecoverySeals so far
 }
 
 const (
@@ -60,16 +61,22 @@ func (o *operator) scheduleRepair() {
 
 // repair has the simulated operator start a random recovery action on partition h: rebuild one
 // replica, or restart the partition as a new incarnation. It reports whether it started one. It
-// does nothing if the partition might then need a second such action to become available.
+// does nothing while the incarnation that it has asked to seal has no successor.
 func (o *operator) repair(h int) bool {
-	rand := o.rand
-	m := &o.machines[1+rand.IntN(o.o.Replicas)]
-	if o.faults.settling(h) || o.o.Replicas == 1 && m.mayBeCorrupt() {
+	m, l, rand := &o.machines[1+o.rand.IntN(o.o.Replicas)], &o.shards.lines[h], o.rand
+	if l.sealed >= o.shards.list[h].incarnation {
 		return false
 	}
-	n, l := rand.IntN(3), &o.shards.lines[h]
+	amidRecovery := o.recovering(h)
+	if amidRecovery {
+		rand = o.amidRand
+	}
+	n := rand.IntN(3)
 	if n == 0 {
 		return o.rebuild(m, h)
+	}
+	if amidRecovery {
+		o.Effects.AmidRecovery++
 	}
 	l.sealed = o.shards.list[h].incarnation
 	if n == 1 && l.Ended < l.sealed { // the history must know of the possible loss when the incarnation ends
@@ -107,9 +114,9 @@ func (o *operator) seal(h int) bool {
 }
 
 // SealPartitions has the operator end the running incarnation of every partition, and reports whether there was one. It does
-// nothing in a run whose clients do not expect new incarnations, or if the only log may be corrupt.
+// nothing in a run whose clients do not expect new incarnations.
 func (c *Cluster) SealPartitions() (sealed bool) {
-	if !c.o.Design.Agrees() || !c.o.mayIncarnate() || c.o.Replicas == 1 && c.machines[1].mayBeCorrupt() {
+	if !c.o.Design.Agrees() || !c.o.mayIncarnate() {
 		return false
 	}
 	for _, h := range c.Live() {
@@ -119,14 +126,12 @@ func (c *Cluster) SealPartitions() (sealed bool) {
 }
 
 // resolveStalls forces the next incarnation of each partition that waits for an operator by right: all its replicas
-// have reported, but a full one has given up ops or messages, and too few logs count without it. Other faults spare a
-// majority, and evidence.go checks each report. It repeats itself until the run ends.
+// have reported, and recovery.go does not require it to go on. It repeats itself until the run ends.
 func (o *operator) resolveStalls() {
 	o.After(stallPause, func() {
 		for _, h := range o.Live() {
 			p := o.shards.planned(o.Plane(), o.shards.list[h].partition)
-			gaveUp := func(m machine) bool { return m.members[h].evidence.gaveUp(m.ID, m.Disk) }
-			if p.Sealed && len(p.Standings) == o.o.Replicas && slices.ContainsFunc(o.machines[1:], gaveUp) {
+			if p.Sealed && len(p.Standings) == o.o.Replicas && !o.mustRecover(h) {
 				o.Effects.Stalled++
 				o.shards.notifyForced(h, p.Incarnation)
 				o.admin.sendInNewSession(&meta.Request{Kind: meta.ForceIncarnation, Partition: o.shards.planeID(h), Incarnation: p.Incarnation})
@@ -160,11 +165,11 @@ func (o *operator) force(h, attempts int) {
 // no longer be a minority.
 func (o *operator) rebuild(m *machine, h int) bool {
 	s := &m.members[h]
-	if o.o.Replicas == 1 || s.Replica == nil || !o.faults.Healthy() || !o.faults.mayCorrupt(m, h) {
+	if o.o.Replicas == 1 || s.Replica == nil || !o.faults.mayCorrupt(m, h) {
 		return false
 	}
 	o.o.Audit.Rebuilt()
-	m.rotten, m.of = true, op.Partition(h)
+	o.faults.noteCorruption(m, op.Partition(h))
 	o.replace(m, h)
 	return true
 }

@@ -192,12 +192,11 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	s.exists, s.intents, s.bootedAt, s.verified = true, nil, c.now, false
 	s.evidence.beginBoot(at)
 	s.evidence.noteDoubts(m.ID, m.Disk, m.scars, s.damaged != nil)
+	c.inspector.noteEnding(m, h)
 	err = s.Boot(at.incarnation)
 	damage := s.damaged
 	s.damaged = nil
 	if err != nil {
-		// The replica may have renounced its member before a crash cut the startup short.
-		s.unsettled = s.unsettled || c.o.mayLoseWrites() && errors.Is(err, vfs.ErrCrashed)
 		c.stopped(m, h, err)
 		return
 	}

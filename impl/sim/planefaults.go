@@ -30,7 +30,7 @@ func (f *Faults) ReplacePlaneDisk(id int, down int64) bool {
 		panic(err) // no fault is armed on this disk
 	}
 	f.syncRoot(m)
-	m.rotten, m.of = true, meta.OwnPartition
+	f.noteCorruption(m, meta.OwnPartition)
 	f.Effects.PlaneReplaced++
 	f.schedule(down, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
 	return true
@@ -56,7 +56,7 @@ func (f *Faults) RotPlane(id int, r *rand.Rand) string {
 	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}
-	m.rotten, m.of = true, meta.OwnPartition
+	f.noteCorruption(m, meta.OwnPartition)
 	f.Effects.PlaneRotten++
 	return fmt.Sprintf("%s byte %d", x.file, x.at)
 }

@@ -45,7 +45,7 @@ func (f *Faults) Damage(id, p int, pattern string, r *rand.Rand) string {
 	if err != nil {
 		return ""
 	}
-	m.rotten, m.of = true, op.Partition(p)
+	f.noteCorruption(m, op.Partition(p))
 	m.scar(file)
 	f.Effects.Rotten++
 	return file

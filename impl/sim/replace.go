@@ -8,11 +8,10 @@ import (
 
 // ReplaceDisk powers a machine off and replaces its data disk with an unformatted one. The system
 // disk, with the metadata replica and the markers of deleted partitions, is kept. The fault is
-// allowed only while all replicas are healthy, and on a minority of machines per run, so that no
-// committed op is lost. It reports whether it was allowed.
+// allowed only on a minority of the machines in a run. It reports whether it was allowed.
 func (f *Faults) ReplaceDisk(id int, down int64) bool {
 	m := &f.machines[id]
-	if !m.up || f.o.Replicas == 1 || !f.mayCorrupt(m, int(m.of)) || !f.Healthy() {
+	if !m.up || f.o.Replicas == 1 || !f.mayCorrupt(m, int(m.of)) {
 		return false
 	}
 	f.loseDisk(m, down)

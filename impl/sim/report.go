@@ -44,6 +44,7 @@ var (
 	lossWithoutFault      = check{property: "AckDurable", name: "loss-without-fault"}
 	sealNotDurable        = check{property: "AckDurable", name: "seal-not-durable", trial: "a power loss"}
 	shortLogCounts        = check{property: "AckDurable", name: "short-log-counts"}
+	beganWithoutMajority  = check{property: "AckDurable", name: "began-without-majority"}
 	damagedMemberRuns     = check{property: "AckDurable", name: "damaged-member-runs"}
 	intactLogDiscounted   = check{property: "NoStuckReplica", name: "intact-log-discounted"}
 	logNotOnDisk          = check{property: "AckDurable", name: "log-not-on-disk"}

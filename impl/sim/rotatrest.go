@@ -106,7 +106,8 @@ func (f *Faults) rotAnyFile(m *machine, of op.Partition, r *rand.Rand) string {
 	damage := fileDamages[r.IntN(len(fileDamages))]
 	for _, i := range r.Perm(len(files)) { // few files have an older version
 		if what := damage(m, files[i].nearEnd(r), r); what != "" {
-			m.rotten, m.rottenAt, m.of = true, f.now, of
+			f.noteCorruption(m, of)
+			m.rottenAt = f.now
 			f.Effects.Rotten++
 			return what
 		}

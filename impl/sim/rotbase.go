@@ -11,9 +11,7 @@ import (
 	"purgelab/impl/storage/record"
 )
 
-// Other corruption waits until a new incarnation has started (see settling), because it could hit
-// the only usable log. RotBase strikes during that time, but only on a machine whose whole disk the
-// partition could afford to lose.
+// The copy of a new incarnation's base takes only a few steps, so corruption at a random time seldom hits it. RotBase waits for it.
 
 // baseRot is a pending call of RotBase.
 type baseRot struct {
@@ -60,16 +58,16 @@ func (f *Faults) rotBase(m *machine, h int) {
 		if x.source {
 			m = f.baseHolder()
 		}
-		if p := f.dispensableCopy(m, h); p != nil && f.rotSite(m, h, f.baseSpans(m, p, x.rand), x.rand) != "" {
+		if p := f.unfinishedCopy(m, h); p != nil && f.rotSite(m, h, f.baseSpans(m, p, x.rand), x.rand) != "" {
 			f.baseRot = nil
 			x.hit(m.ID)
 		}
 	})
 }
 
-// dispensableCopy returns the metadata of partition h if machine m, which may be nil, is copying its
-// base, and the other machines could continue without m's disk. Otherwise it returns nil.
-func (f *Faults) dispensableCopy(m *machine, h int) *meta.Partition {
+// unfinishedCopy returns the metadata of partition h if machine m, which may be nil, is copying its
+// base, and a fault may corrupt m's disk. Otherwise it returns nil.
+func (f *Faults) unfinishedCopy(m *machine, h int) *meta.Partition {
 	plane := f.Plane()
 	if m == nil || plane == nil || f.o.Replicas == 1 || !m.up || m.left || !slices.Contains(f.Live(), h) {
 		return nil
@@ -78,7 +76,7 @@ func (f *Faults) dispensableCopy(m *machine, h int) *meta.Partition {
 	if s.Replica == nil || !s.Replica.View().Copying || s.Incarnation != p.Incarnation || p.Sealed {
 		return nil
 	}
-	if m.ID == p.Source.Machine && !f.onlyHolder(m, h, p) || !f.mayLoseDisk(m) || !f.othersIntact(m, plane) {
+	if m.ID == p.Source.Machine && !f.onlyHolder(m, h, p) || !f.mayLoseDisk(m) {
 		return nil
 	}
 	return p

@@ -99,7 +99,7 @@ func (t *shardTable) notifyEnded(h int, p *meta.Partition) {
 			lose |= op.LosesSynced
 		}
 		if s, ok := t.script.(Incarnations); ok {
-			s.Ending(t.now, op.Partition(h), lose)
+			s.Ending(t.now, op.Partition(h), ended, lose)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"purgelab/impl/consensus"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
@@ -132,10 +133,16 @@ func (m *machine) explains(p op.Partition, err error) bool {
 	if !m.rotten || p != m.of {
 		return false
 	}
-	if _, wiped := errors.AsType[*replica.LostError](err); wiped { // only damage to its own directories explains that
+	if reportsLoss(err) && !errors.Is(err, corrupt.ErrCorrupt) { // only damage to its own directories explains that
 		return m.members[p].evidence.hasScar(m.Disk, m.scars)
 	}
 	return errors.Is(err, corrupt.ErrCorrupt)
+}
+
+// reportsLoss reports whether a replica has stopped because a file is missing, or older than the others.
+func reportsLoss(err error) bool {
+	return errors.As(err, new(*replica.LostError)) || errors.As(err, new(*replica.ForgottenError)) ||
+		errors.As(err, new(*replica.StatelessError)) || errors.As(err, new(*consensus.ErrSuspect))
 }
 
 // mayBeCorrupt reports whether reads from the disk may differ from what was written.

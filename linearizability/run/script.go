@@ -187,12 +187,15 @@ func (s *script) Again(c *sim.Call) {
 // Ending implements sim.Incarnations. It records in the history that the current incarnation of
 // partition p is ending. The lose argument says which kinds of acknowledged write may be missing from
 // the next incarnation.
-func (s *script) Ending(at int64, p op.Partition, lose op.Losses) {
-	s.successions.End(&s.rec, at/sim.Millisecond, p, lose)
+func (s *script) Ending(at int64, p op.Partition, i op.Incarnation, lose op.Losses) {
+	s.successions.End(&s.rec, at/sim.Millisecond, p, i, lose)
 }
 
 // Forcing implements sim.Incarnations.
-func (s *script) Forcing(p op.Partition) { s.successions.Force(p) }
+func (s *script) Forcing(p op.Partition) {
+	s.successions.Force(p)
+	s.check.Forced(p)
+}
 
 // Began implements sim.Incarnations. It records in the history that a new incarnation of partition p
 // has begun.

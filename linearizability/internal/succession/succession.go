@@ -18,18 +18,24 @@ func Process(p op.Partition) int { return -1 - int(p) }
 // If another incarnation ends in the meantime, its operation waits for the pending one. If no
 // replica ever starts an incarnation, its operation is merged with the next.
 type Recorder struct {
-	pending map[op.Partition][]*op.Request  // only the first of each list has been invoked
-	begun   map[op.Partition]op.Incarnation // the latest of each partition that Begin has recorded
+	pending map[op.Partition][]ending // only the first of each list has been invoked
 }
 
-// End records that the current incarnation (lifetime) of partition p has ended. mayLose says which
+// ending is the operation that the end of an incarnation starts.
+type ending struct {
+	*op.Request
+	of op.Incarnation
+}
+
+// End records that incarnation (lifetime) i of partition p has ended. mayLose says which
 // acknowledged writes the next incarnation may lack.
-func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op.Losses) {
+func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, i op.Incarnation, mayLose op.Losses) {
 	q := &op.Request{Kind: op.NewIncarnation, Partition: p, MayLose: mayLose}
 	if r.pending == nil {
-		r.pending, r.begun = map[op.Partition][]*op.Request{}, map[op.Partition]op.Incarnation{}
+		r.pending = map[op.Partition][]ending{}
 	}
-	if r.pending[p] = append(r.pending[p], q); len(r.pending[p]) == 1 {
+	r.pending[p] = append(r.pending[p], ending{q, i})
+	if len(r.pending[p]) == 1 {
 		h.Invoke(Process(p), at, q)
 	}
 }
@@ -44,13 +50,14 @@ func (r *Recorder) Force(p op.Partition) { r.pending[p][len(r.pending[p])-1].May
 // Earlier attempts to restart may have failed, for example because the log to recover from was
 // lost. The one operation then covers those attempts too, with any data loss that they permit.
 func (r *Recorder) Begin(h *history.Recorder, at int64, p op.Partition, reply op.Reply) {
-	pending, previous := r.pending[p], max(r.begun[p], reply.Agreed.Incarnation)
-	ended := min(max(int(reply.Position.Incarnation)-int(previous), 1), len(pending))
-	for _, skipped := range pending[1:ended] {
-		pending[0].MayLose |= skipped.MayLose
+	answered, rest := r.pending[p][0], r.pending[p][1:]
+	for len(rest) > 0 && rest[0].of < reply.Position.Incarnation {
+		answered.MayLose |= rest[0].MayLose
+		rest = rest[1:]
 	}
 	h.Answer(Process(p), at, &reply)
-	if r.pending[p], r.begun[p] = pending[ended:], reply.Position.Incarnation; len(r.pending[p]) > 0 {
-		h.Invoke(Process(p), at, r.pending[p][0])
+	r.pending[p] = rest
+	if len(rest) > 0 {
+		h.Invoke(Process(p), at, rest[0].Request)
 	}
 }

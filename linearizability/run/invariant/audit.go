@@ -298,15 +298,8 @@ func (a *Audit) LostData(at int64, id int, part op.Partition, reason error) {
 	}
 }
 
-// Forced tells the checker that an operator has forced a partition to restart, so that losing data
-// is not a violation. If no replica has started the current incarnation yet, the data at risk
-// belongs to the previous one, so loss is permitted for both. It implements sim.Auditor.
-func (a *Audit) Forced(part op.Partition) {
-	a.c.Forced(part)
-	if a.c.parts[part].before != nil {
-		a.c.parts[part].before.forced = true
-	}
-}
+// Forced implements sim.Auditor; see Checker.Forced.
+func (a *Audit) Forced(part op.Partition) { a.c.Forced(part) }
 
 // Rebuilt is called before an operator replaces a replica with a new Raft member. That discards
 // data which the replica had fsynced, so the checker stops treating the loss of such data from a

@@ -17,8 +17,14 @@ import (
 func (c *Checker) Policy(p replica.Policy) { c.policy = p }
 
 // Forced records that an operator restarted the partition without waiting for all replicas, so any
-// data may be lost.
-func (c *Checker) Forced(part op.Partition) { c.parts[part].forced = true }
+// data may be lost. If no replica has started the current incarnation yet, that includes the data of the previous one.
+func (c *Checker) Forced(part op.Partition) {
+	p := c.parts[part]
+	p.forced = true
+	if p.before != nil {
+		p.before.forced = true
+	}
+}
 
 // referenceFor returns the expected log against which an event is checked. It returns nil if the
 // event belongs to an incarnation (lifetime) of the partition that has ended.

@@ -151,7 +151,7 @@ func (d *drivenGroup) answered(id int, a *replica.Answer, applied op.Number) {
 func (d *drivenGroup) Ending(i op.Incarnation) {
 	if i > d.lineage.Ended {
 		d.lineage.Ended = i
-		d.succession.End(&d.rec, d.now, 0, host.MayLose(d.r.Policy))
+		d.succession.End(&d.rec, d.now, 0, i, host.MayLose(d.r.Policy))
 	}
 }
 

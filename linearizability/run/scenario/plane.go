@@ -41,8 +41,8 @@ func (c *cluster) follow() {
 // partition that has newly ended. p is the partition's current metadata.
 func (w *partition) recordEnds(p *meta.Partition) {
 	w.latest = max(w.latest, p.Incarnation)
-	for range w.NewlyEnded(p) {
-		w.succession.End(&w.rec, w.now, w.shard, host.MayLose(w.policy))
+	for ended := range w.NewlyEnded(p) {
+		w.succession.End(&w.rec, w.now, w.shard, ended, host.MayLose(w.policy))
 	}
 	if p.Source.Forced && !w.forced {
 		w.forced = true

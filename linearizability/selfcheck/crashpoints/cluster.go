@@ -210,7 +210,7 @@ func (c *cluster) planeLeader() (leader *machine) {
 
 // recordEnds records in the history the incarnations that have newly ended.
 func (c *cluster) recordEnds(p *meta.Partition) {
-	for range c.lineage.NewlyEnded(p) {
-		c.succession.End(&c.history, c.now(), 0, host.MayLose(c.situation.policy))
+	for ended := range c.lineage.NewlyEnded(p) {
+		c.succession.End(&c.history, c.now(), 0, ended, host.MayLose(c.situation.policy))
 	}
 }

@@ -1,0 +1,113 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/storage/journal"
+	"purgelab/impl/vfs/crashfs"
+	"purgelab/model/op"
+)
+
+// This file decides whether a partition can recover by itself. It asks the ledgers of evidence.go, the disks and the injected
+// faults, and never a replica. Faults do not spare a partition that is recovering, so there are three cases:
+//
+//	a majority of the logs counts    The partition must make progress without an operator.
+//	a majority of them is missing    The partition must wait. The operator forces a new incarnation, and the run is counted.
+//	neither                          It may do either, because a replica need not notice damage to bytes that it never reads.
+//
+// A partition whose replicas have stopped on corruption, and cannot be replaced, is beyond an operator's help; see Lost.
+
+// worth is what the simulator knows about the log of one machine.
+type worth uint8
+
+const (
+	// missing: a fault has hit the log, and no journal on the disk has every op that the machine owes.
+	missing worth = iota
+	// doubtful: there is a reason against the log, which damage.go lists, or the machine has never had one.
+	doubtful
+	// counts: the machine must report its log as intact.
+	counts
+)
+
+// worth judges the log of machine id. Only a fault makes a log worth less, whatever the replica has done to it.
+func (e *evidence) worth(id int, disk *crashfs.Disk, scars []uint64) worth {
+	l := e.lastWithLog()
+	switch {
+	case l == nil:
+		return doubtful
+	case !e.mayDiscount(id, disk, scars):
+		return counts
+	case l.owed <= l.base:
+		return doubtful
+	case anyJournal(id, l.shard, disk, func(jr *journal.Journal) bool { return jr.Gap() == "" && l.base-1+jr.Last() >= l.owed }):
+		return doubtful
+	}
+	return missing
+}
+
+// machinesWith returns the number of machines whose slot for partition h passes a test.
+func (f *fleet) machinesWith(h int, test func(*machine, *slot) bool) (n int) {
+	for id := 1; id <= f.o.Replicas; id++ {
+		if m := &f.machines[id]; test(m, &m.members[h]) {
+			n++
+		}
+	}
+	return n
+}
+
+func (f *fleet) isMajority(machines int) bool { return 2*machines > f.o.Replicas }
+
+// mustRecover reports whether a majority of partition h's logs counts.
+func (f *fleet) mustRecover(h int) bool {
+	return f.isMajority(f.machinesWith(h, func(m *machine, s *slot) bool { return s.evidence.worth(m.ID, m.Disk, m.scars) == counts }))
+}
+
+// noteEnding is called whenever machine m's replica of partition h may be about to read its log for a final report.
+func (k *inspector) noteEnding(m *machine, h int) {
+	x := &m.members[h].evidence
+	if i := x.current().incarnation; i <= k.shards.lines[h].Ended && x.worth(m.ID, m.Disk, m.scars) != missing {
+		x.sealedWithLog = i
+	}
+}
+
+// checkWaited fails the run if the incarnation that e reports has begun without an operator, although the logs of a
+// majority were missing whenever their machines reported on its predecessor.
+func (k *inspector) checkWaited(h int, e *observe.Event) {
+	ended := op.Incarnation(e.Count) - 1
+	if n := k.machinesWith(h, func(_ *machine, s *slot) bool { return s.evidence.sealedWithLog >= ended }); !k.isMajority(n) {
+		err := fmt.Errorf("incarnation %d has begun without an operator, although only %d of %d machines had a log that could count", e.Count, n, k.o.Replicas)
+		k.reportAndContinue(Refusal{Replica: e.Replica, Partition: op.Partition(h), Err: err, check: beganWithoutMajority, action: e.Action})
+	}
+}
+
+// Lost reports whether so many replicas of partition p have stopped on injected corruption that no quorum remains.
+func (f *fleet) Lost(p int) bool {
+	return !f.isMajority(f.machinesWith(p, func(m *machine, _ *slot) bool { return !f.Missing(m.ID, p) }))
+}
+
+// recovering reports whether partition h is between two incarnations, or has a machine that is not a voter.
+func (f *fleet) recovering(h int) bool {
+	l := &f.shards.lines[h]
+	votes := func(_ *machine, s *slot) bool { return s.evidence.voter && s.Incarnation > l.Ended }
+	return f.o.Design.Agrees() && f.machinesWith(h, votes) < f.o.Replicas
+}
+
+// Healthy reports whether every machine runs every partition, and none of those is recovering. No replica then needs
+// room for a second log.
+func (f *fleet) Healthy() bool {
+	for id := 1; id <= f.o.Replicas; id++ {
+		m := &f.machines[id]
+		if !m.up || !m.meta.trusted() || !slices.Equal(m.current, f.machines[1].current) {
+			return false
+		}
+		for h := range m.members {
+			s, running := &m.members[h], m.current[f.shards.list[h].partition]
+			if s.exists && (running == noShard || running == h && (s.Replica == nil || f.recovering(h))) {
+				return false
+			}
+		}
+	}
+	return true
+}
