@@ -54,14 +54,6 @@ func TestPurgesEndRushes(t *testing.T) {
 	require.GreaterOrEqual(t, removals, 8)
 }
 
-// A corrupt disk ends this run's rush while its purge is being retried.
-func TestWorkloadWaitsForThePurgeOfARush(t *testing.T) {
-	r, err := Run(t.Context(), Settings{Seed: 4244, Explore: true, Vary: true, NoTrace: true})
-	require.NoError(t, err)
-	_, reason := r.FirstFailure()
-	require.Equal(t, verdict.Pass, r.Verdict, reason)
-}
-
 // claimsToServe is a replica that reports to serve whatever it has discarded.
 type claimsToServe struct{ *replica.Replica }
 

@@ -1,0 +1,108 @@
+package run
+
+import (
+	"encoding/json/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/sim"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/verdict"
+)
+
+// regression is a run that is pinned for a bug which has been fixed.
+type regression struct {
+	name     string
+	settings Settings
+	// edit, if not nil, changes the plan that the seed draws.
+	edit func(*faults.Plan)
+	// expected is set if the run has violations, which must all have a documented cause.
+	expected bool
+	// shows lists what the run must reach, in the words of shownBy.
+	shows []string
+}
+
+// Each run passes, and still reaches the states for which it was pinned. If a change of the simulator moves a run away from
+// them, find a seed that reaches them again, or let a fault wait for the state.
+func TestRegressions(t *testing.T) {
+	for _, c := range regressions {
+		t.Run(c.name, func(t *testing.T) {
+			r := c.run(t)
+			_, reason := r.FirstFailure()
+			require.True(t, c.expected && r.Expected() || !c.expected && r.Verdict == verdict.Pass, "%s\n%s", reason, r.Settings.Replay())
+			require.NotEmpty(t, c.shows)
+			require.Empty(t, c.missedBy(t, r), "the run no longer shows these\n%s", r.Settings.Replay())
+		})
+	}
+}
+
+func (c regression) run(t *testing.T) *Result {
+	s := c.settings
+	if c.edit != nil {
+		require.NoError(t, s.Draw())
+		p, err := s.drawBranched()
+		require.NoError(t, err)
+		c.edit(p)
+		s.Plan, s.Branches = p, ""
+	}
+	return withFeatures(t, s)
+}
+
+func (c regression) missedBy(t *testing.T, r *Result) []string {
+	shown := shownBy(t, r)
+	return slices.DeleteFunc(slices.Clone(c.shows), func(name string) bool { return shown[name] })
+}
+
+// shownBy returns the names of what a run has reached:
+//
+//   - each feature (see sim.Family), also without the words "heir" and "leader" before it, and each state and action alone;
+//   - each kind of fault that took effect;
+//   - the JSON name of each counter of its Effects and Coverage that is not 0.
+func shownBy(t *testing.T, r *Result) map[string]bool {
+	shown := map[string]bool{}
+	for _, v := range r.visits {
+		own := strings.TrimPrefix(v.Feature, "heir ")
+		_, action, _ := strings.Cut(own, ": ")
+		for _, name := range []string{v.Feature, own, strings.TrimPrefix(own, "leader "), strings.Replace(v.Feature, "leader ", "", 1), action} {
+			shown[name] = true
+		}
+		if v.Family == sim.StateSet {
+			for state := range strings.SplitSeq(strings.TrimPrefix(own, "leader "), "+") {
+				shown[state] = true
+			}
+		}
+	}
+	for kind := range r.Faults {
+		shown[string(kind)] = true
+	}
+	for _, counters := range []any{r.Effects, r.Coverage} {
+		text, err := json.Marshal(counters)
+		require.NoError(t, err)
+		var values map[string]any
+		require.NoError(t, json.Unmarshal(text, &values))
+		for name, value := range values {
+			n, _ := value.(float64)
+			shown[name] = shown[name] || n > 0
+		}
+	}
+	return shown
+}
+
+// withoutEffect returns an edit that makes the faults of a kind miss, or only those at the given times. They stay in the plan,
+// because clients react to the beginning of every fault, and to the end of one that lasts.
+func withoutEffect(kind faults.Kind, at ...int64) func(*faults.Plan) {
+	return func(p *faults.Plan) {
+		for i := range p.Faults {
+			switch f := &p.Faults[i]; {
+			case f.Kind != kind || len(at) > 0 && !slices.Contains(at, f.At):
+			case kind == faults.LoseBase || kind == faults.RotBase:
+				f.Kind, f.Replicas, f.Rule = faults.DiskFault, []int{1}, "fail-before label=no.such.call"
+			default:
+				f.Kind, f.Record = faults.Rot, "no-such-file"
+			}
+		}
+	}
+}
