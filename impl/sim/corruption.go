@@ -6,6 +6,7 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
@@ -26,7 +27,11 @@ import (
 // partition h. They are the ranges that the replica's files record as fsynced. The replica must
 // detect damage there, because it cannot mistake it for a torn write.
 func (f *Faults) proved(m *machine, h int) []corrupt.Span {
-	cfg, d := f.config(m, f.runningShard(m, h)), m.Disk.Clone()
+	return provedOn(m.Disk, f.config(m, f.runningShard(m, h)))
+}
+
+func provedOn(disk *crashfs.Disk, cfg replica.Config) []corrupt.Span {
+	d := disk.Clone()
 	d.PowerLossAs(nil)
 	cfg.FS = d.FS()
 	spans, err := replica.Proved(&cfg)

@@ -8,6 +8,8 @@ type env struct {
 	seq   uint64
 	heap  eventHeap
 	calls slab[func()]
+
+	generators generators
 	// patient is set by BePatient. The simulator then starts no more faults of its own.
 	patient bool
 

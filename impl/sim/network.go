@@ -64,7 +64,7 @@ func newLinks(env *env) *Links {
 	n.dropped = make([]uint64, n.ends*n.ends)
 	n.rand = make([]*rand.Rand, n.ends*n.ends)
 	for i := range n.rand {
-		n.rand[i] = Split(env.o.Seed, "link-"+string(rune('0'+i/n.ends))+"-"+string(rune('0'+i%n.ends)))
+		n.rand[i] = env.Generator("link-" + string(rune('0'+i/n.ends)) + "-" + string(rune('0'+i%n.ends)))
 	}
 	n.transfers.rand = Split(env.o.Seed, "spoil")
 	return n

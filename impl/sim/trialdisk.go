@@ -60,6 +60,7 @@ var (
 	tornPowerLoss  = trialStep{"a power loss", (*trialDisk).losePowerAtRandom}
 	corruptMember  = trialStep{"corruption of the member record", (*trialDisk).corruptMember}
 	corruptAnyFile = trialStep{"corruption of a file", (*trialDisk).corruptAnyFile}
+	corruptDurable = trialStep{"corruption of a durable byte", (*trialDisk).corruptDurable}
 	wrongRead      = trialStep{"a stop on a wrong read", (*trialDisk).stopOnWrongRead}
 	rebuild        = trialStep{"an operator's rebuild", (*trialDisk).rebuild}
 	cutJournal     = trialStep{"the loss of the newest journal file", (*trialDisk).cutJournal}
@@ -120,6 +121,14 @@ func (d *trialDisk) losePowerAtRandom() error {
 func (d *trialDisk) corruptAnyFile() error {
 	if files := drawFiles(d.Disk, d.config.Dir, d.rand); len(files) > 0 {
 		x := files[d.rand.IntN(len(files))].nearEnd(d.rand)
+		d.flip(x.file, x.at, 1<<d.rand.IntN(8))
+	}
+	return nil
+}
+
+// corruptDurable chooses among the bytes that Faults.Rot would, so it needs no restart.
+func (d *trialDisk) corruptDurable() error {
+	if x, ok := drawSite(provedOn(d.Disk, d.config), d.rand); ok {
 		d.flip(x.file, x.at, 1<<d.rand.IntN(8))
 	}
 	return nil

@@ -109,11 +109,13 @@ func (k *inspector) tryCopy(m *machine, h int, x image) {
 func drawRestarts(r *rand.Rand, interrupted bool) (steps []trialStep) {
 	interruptions := []trialStep{crashInRestart, errorInRestart, errorInRestart, tornPowerLoss}
 	for range r.IntN(5) {
-		switch n := r.IntN(7); {
+		switch n := r.IntN(8); {
 		case n < len(interruptions):
 			steps, interrupted = append(steps, interruptions[n]), true
 		case n == len(interruptions):
 			steps = append(steps, corruptMember)
+		case n == len(interruptions)+1:
+			steps, interrupted = append(steps, corruptDurable), interrupted || r.IntN(2) == 0
 		default:
 			steps, interrupted = append(steps, restart, corruptAnyFile), r.IntN(2) == 0
 		}

@@ -23,7 +23,7 @@ func (m *simulation) failOver(ctx context.Context, s *Settings) (stuck *sim.Obst
 	if s.Replicas == 1 || !s.rejoins() {
 		return nil, nil
 	}
-	r := sim.Split(s.Seed, "failovers")
+	r := m.cluster.Generator("failovers")
 	for range s.tuning()["failovers"] {
 		if stuck, err = m.failOverOnce(ctx, s, r); stuck != nil || err != nil {
 			return stuck, err

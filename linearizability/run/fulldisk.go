@@ -57,7 +57,7 @@ type filling struct {
 }
 
 func (m *simulation) newFilling(s *Settings, smallest int64) *filling {
-	return &filling{simulation: m, settings: s, rand: sim.Split(s.Seed, "full-disk"), messageBytes: smallest / messagesPerDisk}
+	return &filling{simulation: m, settings: s, rand: m.cluster.Generator("full-disk"), messageBytes: smallest / messagesPerDisk}
 }
 
 // diskSizes draws the room on each machine's disk.

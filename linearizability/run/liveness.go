@@ -108,7 +108,7 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacl
 	c := m.cluster
 	m.trace.keep = false
 	if s.Design != replica.ResetRecord.String() {
-		left := sim.Split(s.Seed, "left").Perm(s.Replicas)[:(s.Replicas-1)/2]
+		left := c.Generator("left").Perm(s.Replicas)[:(s.Replicas-1)/2]
 		for i := range left {
 			left[i]++
 		}

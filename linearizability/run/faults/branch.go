@@ -9,8 +9,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// A branch changes a plan from some moment on, so the run is the same until then. It adds trials on the replica
-// concerned, and usually one or two moves: faults that begin at once. It then ends the requests at once, ends them
+// A branch changes a plan from some moment on, so the run is the same until then. It reseeds the run, and adds trials on the
+// replica concerned and usually one or two moves: faults that begin at once. It then ends the requests at once, ends them
 // a little later, or lets the rest of the plan go on. What a branch draws may change between releases.
 
 // Moment is where a run branches.
@@ -84,7 +84,8 @@ func (p *Plan) Branch(t Target, m Moment, r *rand.Rand, other func(Class) *Plan)
 func (b *fork) draw() (added []Fault, keepsRest bool) {
 	const trialSpan = 2000 // milliseconds, enough for a rejoin or a new incarnation
 	r := b.r
-	added = append([]Fault{{For: trialSpan, Kind: Trials, Replicas: b.own(), Draw: r.Uint64N(1 << 30)}}, b.move()...)
+	checks := []Fault{{For: trialSpan, Kind: Trials, Replicas: b.own(), Draw: r.Uint64N(1 << 30)}, {Kind: Reseed, Draw: r.Uint64N(1 << 30)}}
+	added = append(checks, b.move()...)
 	if r.IntN(3) == 0 {
 		delay := b.shortly()
 		for _, f := range b.move() {
@@ -93,7 +94,7 @@ func (b *fork) draw() (added []Fault, keepsRest bool) {
 		}
 	}
 	switch n := r.IntN(10); {
-	case b.When != "" && (n < 2 || len(added) == 1):
+	case b.When != "" && (n < 2 || len(added) == len(checks)):
 		return append(added, Fault{Kind: StopRequests}), false
 	case n < 8:
 		last := slices.MaxFunc(added, func(x, y Fault) int { return cmp.Compare(x.At, y.At) }).At
@@ -191,7 +192,7 @@ func (b *fork) changeLeader() []Fault {
 
 // repeatPast repeats the last faults, which have probably led to the rare state.
 func (b *fork) repeatPast() []Fault {
-	list := slices.DeleteFunc(byTime(b.past), func(f Fault) bool { return f.Kind == StopRequests })
+	list := slices.DeleteFunc(byTime(b.past), func(f Fault) bool { return f.Kind == StopRequests || f.Kind == Reseed })
 	return b.aim(list[max(0, len(list)-1-b.r.IntN(3)):])
 }
 

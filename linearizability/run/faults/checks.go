@@ -8,7 +8,8 @@ import (
 	"purgelab/impl/sim"
 )
 
-// This file has the entries of a plan that check a state before it can heal: Seal, Trials and StopRequests.
+// This file has the entries of a plan that check a state before it can heal: Seal, Trials and StopRequests. Reseed
+// lets a run leave that state in another way.
 
 func (f *Fault) checkCue() error {
 	if f.When != "" && !slices.Contains(sim.Cues(), f.When) {
@@ -56,4 +57,9 @@ func (in *Injection) stopRequests(*Fault, []int) {
 		in.StopRequests()
 		in.countEffect(StopRequests)
 	}
+}
+
+func (in *Injection) reseed(f *Fault, _ []int) {
+	in.c.Reseed(f.Draw)
+	in.countEffect(Reseed)
 }

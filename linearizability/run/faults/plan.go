@@ -74,7 +74,7 @@ type Fault struct {
 	Rule string `json:"rule,omitempty"`
 	// Record is a file name pattern that restricts a rot to small records.
 	Record string `json:"record,omitempty"`
-	// Draw seeds the choice of the bytes or the file that a fault corrupts or removes. Live
+	// Draw seeds the choices of a fault, such as the bytes or the file that it corrupts or removes. Live
 	// keeps the replica's process running; otherwise it is restarted.
 	Draw uint64 `json:"draw,omitempty"`
 	Live bool   `json:"live,omitempty"`

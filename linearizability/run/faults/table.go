@@ -75,10 +75,14 @@ const (
 	// fault explains. It takes effect only in the designs ordered and advance, under a replicated policy or with repairs.
 	Seal Kind = "seal"
 	// Trials recovers and seals copies of one replica's disk, after a power loss and other failures. It does so at once, and
-	// within For whenever the replica shows a feature that is new to the run. A run makes no other trials before the first.
+	// within For whenever the replica shows a feature that is new to the run, or any replica makes a rare disk call. A run makes
+	// no other trials before the first.
 	Trials Kind = "trials"
 	// StopRequests ends the workload. The cluster must then answer the open requests and come to rest without further ones.
 	StopRequests Kind = "stop-requests"
+	// Reseed lets Draw determine the rest of the run's delays, power losses and last phases. It takes effect even after the
+	// faults have ended.
+	Reseed Kind = "reseed"
 )
 
 // kind is all that plans, runs and reports know about a Kind.
@@ -153,6 +157,7 @@ var table = []kind{
 	{name: Seal, label: "partitions sealed", replicas: noReplicas, check: (*Fault).checkUntimed, inject: (*Injection).seal},
 	{name: Trials, label: "trials on copies of the disk", replicas: oneReplica, harmless: true, inject: (*Injection).makeTrials},
 	{name: StopRequests, label: "requests stopped", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).stopRequests},
+	{name: Reseed, label: "generators reseeded", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).reseed},
 }
 
 // Kinds lists all kinds of fault, in the order in which reports print them.

@@ -16,8 +16,9 @@ const (
 	maxWays = 6
 	// maxBranches limits the branches of a run, so that its replay command stays short.
 	maxBranches = 5
-	// latePenalty is how much less a search wants a run that shows the feature only after its faults have ended.
-	latePenalty = 16
+	// latePenalty is how much less a search wants a run that shows the feature only after its faults have ended. A
+	// branch can then reseed the run, but add no fault.
+	latePenalty = 4
 )
 
 // Archive holds the features of each family, sorted by name.

@@ -117,13 +117,9 @@ func (s *State) roundSize(runs int64) int64 {
 // recur in another way, or keeps only the run's settings.
 func drawBranch(w *way, r *rand.Rand) Branch {
 	b := Branch{faults.Moment{At: w.At, Replica: w.Replica, When: w.Cue}, r.Uint32N(1_000_000)}
-	atFeature, earlier := 65, 25
-	if w.Late { // only trials are possible there
-		atFeature, earlier = 40, 0
-	}
 	switch n := r.IntN(100); {
-	case n < atFeature:
-	case n < atFeature+earlier:
+	case n < 65:
+	case n < 90:
 		b.At, b.When = max(1, b.At-1-r.Int64N([]int64{5, 50, 500}[r.IntN(3)])), ""
 	default:
 		b.At, b.When = 0, ""
