@@ -1,6 +1,7 @@
 package run
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -9,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/run/faults"
 )
@@ -92,6 +95,85 @@ func TestTrialsCheckTheStateItself(t *testing.T) {
 
 	s.Defect = ""
 	requirePass(t, s)
+}
+
+func TestBrokenCallIsAFeatureAndACue(t *testing.T) {
+	torn := faults.Fault{At: 600, For: 200, Kind: faults.DiskFault, Replicas: []int{2}, Rule: "short-write label=segment"}
+	crash := faults.Fault{When: "broken-call", For: 50, Kind: faults.ProcessCrash, Replicas: []int{3}}
+	r := withFeatures(t, Settings{Seed: 1, Ops: 150, Clients: 2, Tune: "election-ticks=10", Plan: planOf(torn, crash)})
+	i := slices.IndexFunc(r.visits, func(v sim.Visit) bool { return v.Family == sim.BrokenCall })
+	require.GreaterOrEqual(t, i, 0)
+	require.Contains(t, r.visits[i].Feature, "short-write at segment.")
+	require.Equal(t, 2, r.visits[i].Replica)
+	require.Equal(t, r.visits[i].At, r.Trace[firstEvent(t, r, observe.ProcessCrash)].Time)
+}
+
+func TestReseedChangesTheRestOfARunAfterItsFaultsHaveEnded(t *testing.T) {
+	s := Settings{Seed: 4, Ops: 30, Design: "advance", Tune: "disk-kib=256,election-ticks=10", Plan: planOf()}
+	parent := withFeatures(t, s)
+	late := parent.visits[slices.IndexFunc(parent.visits, func(v sim.Visit) bool { return v.Late })]
+	same := slices.IndexFunc(parent.Trace, func(e observe.Event) bool { return e.Time >= late.At })
+	seen := [][]observe.Event{parent.Trace}
+	for draw := range uint64(2) {
+		s.Plan = planOf(faults.Fault{At: late.At, Kind: faults.Reseed, Draw: draw})
+		child := requirePass(t, s)
+		require.Equal(t, parent.Trace[:same], child.Trace[:same])
+		require.NotContains(t, seen, child.Trace)
+		seen = append(seen, child.Trace)
+	}
+}
+
+// Each replica here recovers correctly unless one thing has happened to it, which only a trial does.
+func TestTrialsFailRestartsAndDamageFiles(t *testing.T) {
+	for _, c := range []struct {
+		trial string
+		spoil func(*replica.Replica, error) error
+	}{
+		{"a disk error within a restart", func(_ *replica.Replica, err error) error {
+			if errors.Is(err, faultfs.ErrInjected) {
+				return errors.New("an error that has lost its cause")
+			}
+			return err
+		}},
+		{"corruption of", func(r *replica.Replica, err error) error {
+			if err == nil && r.Report().Suspect != nil {
+				return errors.New("it does not rejoin")
+			}
+			return err
+		}},
+	} {
+		open := func(cfg replica.Config) (sim.Member, error) {
+			r, err := replica.Open(cfg)
+			return r, c.spoil(r, err)
+		}
+		s := Settings{Seed: 1, Ops: 60, Tune: "election-ticks=10", Plan: planOf()}
+		plain, err := run(t.Context(), s, open)
+		require.NoError(t, err)
+		require.Empty(t, plain.Violations)
+
+		s.Plan = planOf(faults.Fault{At: 1, For: 2000, Kind: faults.Trials, Replicas: []int{1}})
+		tried, err := run(t.Context(), s, open)
+		require.NoError(t, err)
+		require.NotEmpty(t, tried.Violations, c.trial)
+		require.Contains(t, tried.Violations[0].Trial, c.trial)
+		requirePass(t, s)
+	}
+}
+
+// The trials concern replica 1, so only those at disk calls look at the replica that installs a snapshot.
+func TestTrialsFollowTheRareCallsOfEveryReplica(t *testing.T) {
+	s := rejoining(faults.Fault{At: 600, For: 2000, Kind: faults.Trials, Replicas: []int{1}})
+	s.Messages, s.CompactOps = "persisted", 4
+	amidInstall := 0
+	_, err := run(t.Context(), s, func(cfg replica.Config) (sim.Member, error) {
+		names, _ := cfg.FS.List(cfg.Dir + "/h1")
+		if cfg.Sink == nil && cfg.ID == 2 && len(names) > 0 {
+			amidInstall++
+		}
+		return replica.Open(cfg)
+	})
+	require.NoError(t, err)
+	require.Positive(t, amidInstall)
 }
 
 // A branch reaches the feature for which it was chosen, and its files repeat it without any branches.

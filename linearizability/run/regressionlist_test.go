@@ -186,7 +186,8 @@ var regressions = []regression{
 	},
 	{
 		name:     "a replica skips ops, and then rejoins twice",
-		settings: Settings{Seed: 1000980, Explore: true, Branches: "0:2::311732,1195:1::10821,1740:2:skipped:102945,1887:1::784169"},
+		settings: Settings{Seed: 1000980, Explore: true},
+		plan:     "skip-and-rejoin-twice.json",
 		shows:    []string{"skipped", "skipped: PowerLoss", "joining"},
 	},
 	{
@@ -511,13 +512,11 @@ var regressions = []regression{
 		shows:    []string{"rot-at-rest", "purgesAgain"},
 	},
 	{
-		name: "a write fails for lack of space whatever the ballast frees",
-		settings: Settings{
-			Seed: 1000668, Explore: true,
-			Branches: "0:3::140324,2234:1:giving-way:926907,2579:3::699383,2967:3::100914,2970:2:sealed:722763",
-		},
-		edit:  withoutEffect(faults.FlipRead),
-		shows: []string{"disk-fault", "diskRestarts", "seal"},
+		name:     "a write fails for lack of space whatever the ballast frees",
+		settings: Settings{Seed: 1000668, Explore: true},
+		plan:     "no-space-despite-ballast.json",
+		edit:     withoutEffect(faults.FlipRead),
+		shows:    []string{"disk-fault", "diskRestarts", "seal"},
 	},
 	{
 		name:     "an operator forces the successor of an incarnation that never began, and no machine has a log",

@@ -1,7 +1,10 @@
 package run
 
 import (
+	"bytes"
 	"encoding/json/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +20,10 @@ import (
 type regression struct {
 	name     string
 	settings Settings
-	// edit, if not nil, changes the plan that the seed draws.
+	// plan, if not empty, is a file in testdata that replaces the plan that the seed draws. A branch of a search is pinned in
+	// this way, because what its number draws may change.
+	plan string
+	// edit, if not nil, changes the plan.
 	edit func(*faults.Plan)
 	// expected is set if the run has violations, which must all have a documented cause.
 	expected bool
@@ -41,14 +47,27 @@ func TestRegressions(t *testing.T) {
 
 func (c regression) run(t *testing.T) *Result {
 	s := c.settings
-	if c.edit != nil {
+	if c.plan != "" || c.edit != nil {
 		require.NoError(t, s.Draw())
-		p, err := s.drawBranched()
-		require.NoError(t, err)
-		c.edit(p)
-		s.Plan, s.Branches = p, ""
+		s.Plan = c.planFor(t, &s)
+	}
+	if c.edit != nil {
+		c.edit(s.Plan)
 	}
 	return withFeatures(t, s)
+}
+
+func (c regression) planFor(t *testing.T, s *Settings) *faults.Plan {
+	if c.plan == "" {
+		p, err := s.drawBranched()
+		require.NoError(t, err)
+		return p
+	}
+	text, err := os.ReadFile(filepath.Join("testdata", c.plan))
+	require.NoError(t, err)
+	p, err := faults.Parse(c.plan, bytes.NewReader(text), s.Replicas)
+	require.NoError(t, err)
+	return p
 }
 
 func (c regression) missedBy(t *testing.T, r *Result) []string {

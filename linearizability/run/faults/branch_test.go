@@ -52,10 +52,10 @@ func TestBranchKeepsThePastAndActsAtOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, p, parsed)
 	}
-	for _, k := range []Kind{Seal, StopRequests, PowerLoss, CrashAt, DiskFault, Rot, Partition, Elect} {
+	for _, k := range []Kind{Seal, StopRequests, Reseed, PowerLoss, CrashAt, DiskFault, Rot, Partition, Elect} {
 		require.Positive(t, atOnce[k], k)
 	}
-	require.Greater(t, 4*onTheReplica, 3*aimed)
+	require.InDelta(t, 0.7, float64(onTheReplica)/float64(aimed), 0.1, "most faults aim at the replica, and the others must occur")
 }
 
 // The stop of a branch must not end the requests of a later branch that begins before it.
