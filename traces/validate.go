@@ -382,10 +382,12 @@ func (v *validator) tlc(ctx context.Context, batch []*job, invariant string) (*t
 	if err != nil {
 		return nil, err
 	}
+	kind := output.Unedited
 	if v.o.Keep == "" {
+		kind = output.Claimed
 		defer output.RemoveClaimed(dir)
 	}
-	if err := writeModules(dir, v.o.Modules, module, invariant, batch); err != nil {
+	if err := writeModules(dir, kind, v.o.Modules, module, invariant, batch); err != nil {
 		return nil, fmt.Errorf("traces: %w", err)
 	}
 	spec, err := filepath.Abs(v.o.Spec)
@@ -413,7 +415,7 @@ func (v *validator) directory(name string) (string, error) {
 
 // writeModules writes the trace modules, the configuration with the given invariant, and TraceData.
 // It writes all modules, because those in Options.Modules may extend each other under any name.
-func writeModules(dir string, modules fs.FS, module *traceModule, invariant string, batch []*job) error {
+func writeModules(dir string, kind output.Kind, modules fs.FS, module *traceModule, invariant string, batch []*job) error {
 	files, err := fs.Glob(modules, "*.tla")
 	if err != nil {
 		return err
@@ -427,9 +429,9 @@ func writeModules(dir string, modules fs.FS, module *traceModule, invariant stri
 			return err
 		}
 		text = []byte(strings.Replace(string(text), "INVARIANT Consumed", "INVARIANT "+invariant, 1))
-		if err := output.WriteFile(filepath.Join(dir, name), text); err != nil {
+		if err := output.Stream(filepath.Join(dir, name), kind, output.Bytes(text)); err != nil {
 			return err
 		}
 	}
-	return output.Stream(filepath.Join(dir, dataModule+".tla"), output.Claimed, func(w io.Writer) error { return writeModule(w, module, batch) })
+	return output.Stream(filepath.Join(dir, dataModule+".tla"), kind, func(w io.Writer) error { return writeModule(w, module, batch) })
 }

@@ -33,7 +33,8 @@ var (
 )
 
 func (t tableFile) kind() output.Kind {
-	return output.Beginning("a generated table, or a page with the line "+t.begin+"FILE -->", t.whole+`\z|(.*\n)*`+regexp.QuoteMeta(t.begin))
+	pattern := t.whole + `(\z|<!-- purgelab )|(.*\n)*` + regexp.QuoteMeta(t.begin)
+	return output.Beginning("a generated table, or a page with the line "+t.begin+"FILE -->", pattern).Commented(output.MarkupComment, "")
 }
 
 // write replaces the generated text of the named file with what change returns.
@@ -45,7 +46,7 @@ func (t tableFile) write(name string, change func(old string) string) error {
 	lines := strings.Split(string(old), "\n")
 	a := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, t.begin) })
 	if a < 0 {
-		return output.Write(name, t.kind(), output.Bytes(change(string(old))))
+		return output.Write(name, t.kind(), output.Bytes(change(string(output.TrimChecksum(old)))))
 	}
 	z := slices.Index(lines[a:], markEnd)
 	if z < 0 {
@@ -53,5 +54,5 @@ func (t tableFile) write(name string, change func(old string) string) error {
 	}
 	text := strings.TrimRight(change(strings.Join(lines[a:a+z], "\n")), "\n")
 	text = strings.Join(lines[:a+1], "\n") + "\n\n" + text + "\n\n" + strings.Join(lines[a+z:], "\n")
-	return output.Write(name, t.kind(), output.Bytes(text))
+	return output.Write(name, t.kind().WithoutChecksum(), output.Bytes(text)) // the rest of the page is the user's, and stays
 }

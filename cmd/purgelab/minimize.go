@@ -211,7 +211,7 @@ func (f *minimizeFlags) save(out string, r *minimize.Result, lost *lostwrite.Rep
 
 // scenarioKind says which file --scenario may replace.
 func (f *minimizeFlags) scenarioKind() output.Kind {
-	return output.Forceable(output.Sealed("an unedited scenario of minimize"), f.force)
+	return output.Forceable(output.Sealed("a scenario of minimize"), f.force)
 }
 
 func (f *minimizeFlags) saveScenario(ctx context.Context, r *minimize.Result) error {
@@ -220,7 +220,7 @@ func (f *minimizeFlags) saveScenario(ctx context.Context, r *minimize.Result) er
 	if err != nil {
 		return err
 	}
-	return output.Write(f.scenario, f.scenarioKind(), output.Bytes(output.Seal(text)))
+	return output.Write(f.scenario, f.scenarioKind(), output.Bytes(text))
 }
 
 func printMinimized(w io.Writer, r *minimize.Result, lost *lostwrite.Report, out string) error {

@@ -35,7 +35,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	if fileExists(out) && !fileExists(tried) && !f.force {
 		return usageError("--out %s: already exists; use another name or --force", out)
 	}
-	if err := cmp.Or(prepareOutput("out", out, output.Claimed), prepareOutput("out", tried, batch.Kind)); err != nil {
+	if err := cmp.Or(prepareOutput("out", out, output.Unedited), prepareOutput("out", tried, batch.Kind)); err != nil {
 		return err
 	}
 	recorded, c, err := f.read(cmd, []string{name})
@@ -69,7 +69,11 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	case err != nil:
 		return &exitError{exitUsage, fmt.Errorf("%s: %w", name, err)}
 	}
-	if err := output.Write(out, output.Claimed, func(w io.Writer) error { return write(w, r) }); err != nil {
+	kind := output.Claimed
+	if r.Ended != nil { // the command that resumes will replace the file without --force
+		kind = output.Unedited
+	}
+	if err := output.Write(out, kind, func(w io.Writer) error { return write(w, r) }); err != nil {
 		return err
 	}
 	// Check the minimized history to completion, even after an interrupt.

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/version"
-	"purgelab/internal/output"
 )
 
 func init() { cobra.EnableCommandSorting = false }
@@ -26,7 +25,7 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetErr(stderr)
 	ran, release := false, func() {}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
-		ran, release = true, output.Protect(inputPaths(cmd, args)...)
+		ran, release = true, guardFiles(cmd, args)
 		return checkFlags(cmd)
 	}
 	cmd, err := root.ExecuteContextC(ctx)
@@ -89,6 +88,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	addGroup(root, "runs", "Work with runs:", newRunCmd(), newScenarioCmd(), newMinimizeCmd(), newReportCmd(), newWorkerCmd())
 	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
 	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newVersionCmd())
+	addForce(root)
 	root.SetHelpCommandGroupID("setup")
 	root.SetCompletionCommandGroupID("setup")
 	exemplifyCompletion(root)

@@ -113,7 +113,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	f.addSeed(cmd)
 	f.add(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "`directory` for the files of the run")
-	cmd.Flags().BoolVar(&force, "force", false, "overwrite a different run in --out")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite a different or an edited run in --out")
 	markNotReplayed(cmd.Flags(), "out", "force")
 	return cmd
 }

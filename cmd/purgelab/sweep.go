@@ -185,7 +185,7 @@ var sweepFlagGroups = []flagGroup{
 	{"Faults", []string{"faults", "branches", "defect", "tune"}},
 	{"Checks", []string{"checker", "timeout", "traces", "spec"}},
 	{"Workers on other machines", []string{"queue", "tls", "tls-ca", "tls-cert", "tls-key"}},
-	{"Output", []string{"out", "junit", "json", "log-level"}},
+	{"Output", []string{"out", "force", "junit", "json", "log-level"}},
 }
 
 // distribute makes a sweep hand its seeds to the workers of a NATS queue, if --queue names one.

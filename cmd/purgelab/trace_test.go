@@ -35,9 +35,10 @@ func TestTraceGenerateInterrupted(t *testing.T) {
 	require.Equal(t, "purgelab: interrupted at seed 5: 2 of 5 traces written to "+dir+"\n", log.String())
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	require.Len(t, files, 2)
-	require.Equal(t, "trace-3.ndjson", files[0].Name())
-	require.Equal(t, "trace-4.ndjson", files[1].Name())
+	require.Len(t, files, 3)
+	require.Equal(t, ".purgelab-checksums", files[0].Name())
+	require.Equal(t, "trace-3.ndjson", files[1].Name())
+	require.Equal(t, "trace-4.ndjson", files[2].Name())
 }
 
 // stopSoon is a context that is cancelled after n calls of Err.

@@ -22,6 +22,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/output"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
 )
@@ -95,11 +96,11 @@ func natsProcess(t testing.TB) (url string, start func(store string) *child) {
 	}
 }
 
-// sweepFiles returns the files below dir. The order of the lines of runs.jsonl is arbitrary.
+// sweepFiles returns the files below dir. The order of the lines of runs.jsonl is arbitrary, and so is its checksum.
 func sweepFiles(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
 	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || d.IsDir() || d.Name() == output.ChecksumsFile {
 			return err
 		}
 		text, err := os.ReadFile(filepath.Join(dir, name))

@@ -42,8 +42,8 @@ type entry[V any] struct {
 	Value *V      `json:"value"`
 }
 
-// Kind recognizes the file of a Store.
-var Kind = output.Beginning("a file of saved progress", `\{"owner":`)
+// Kind recognizes the file of a Store. It has no checksum, because Open reads every line, and refuses one that is not a result.
+var Kind = output.Beginning("a file of saved progress", `\{"owner":`).WithoutChecksum()
 
 // ErrUnusable marks a result file that is corrupt, or that a different computation wrote. Open
 // leaves such a file unchanged.
@@ -94,7 +94,7 @@ func (s *Store[V]) create(owner string) error {
 	return s.writeLine(output.Create, header{&owner})
 }
 
-func (s *Store[V]) writeLine(open func(string, output.Kind) (*os.File, error), v any) error {
+func (s *Store[V]) writeLine(open func(string, output.Kind) (*output.File, error), v any) error {
 	line, err := json.Marshal(v)
 	if err != nil {
 		return err

@@ -1,5 +1,6 @@
 // Package output writes and removes the files that a user's flags name. Check decides for all of
-// them what may be replaced: only a file that purgelab wrote, and never an input of the command.
+// them what may be replaced: only a file that purgelab wrote and that the user has not edited, and never an input
+// of the command.
 //
 // cmd/lint forbids other ways to write a file, except in temporary directories and caches.
 package output
@@ -25,7 +26,7 @@ func (e *Error) Unwrap() error { return e.Err }
 func Refuse(format string, args ...any) error { return &Error{fmt.Errorf(format, args...)} }
 
 // Check returns an *Error unless a file of the given kind may be written at path. It may if the path
-// is free, or names a device, a pipe, an empty file or a file of that kind.
+// is free, or names a device, a pipe, an empty file or an unedited file of that kind.
 func Check(path string, kind Kind) error {
 	info, err := os.Stat(path)
 	switch {
@@ -47,11 +48,21 @@ func Check(path string, kind Kind) error {
 	defer f.Close()
 	switch {
 	case kind.Matches(f):
-		return nil
+		return checkUnedited(path, kind)
 	case kind.Remedy != "":
 		return Refuse("%s exists and is not %s, so it is not replaced; %s", path, kind.Name, kind.Remedy)
 	}
 	return Refuse("%s exists and is not %s, so it is not replaced", path, kind.Name)
+}
+
+func checkUnedited(path string, kind Kind) error {
+	switch edited, err := kind.isEdited(path); {
+	case err != nil:
+		return &Error{err}
+	case edited:
+		return RefuseEdited(path)
+	}
+	return nil
 }
 
 // Prepare calls Check and creates the file's directory, so that a command can refuse a bad path before
@@ -81,13 +92,19 @@ func Write(path string, kind Kind, write func(io.Writer) error) error {
 		return &Error{err}
 	}
 	defer f.Cleanup()
-	if err := write(f); err != nil {
+	if err := kind.withComment(write)(f); err != nil {
 		return err
 	}
 	if err := Check(path, kind); err != nil { // write may have taken hours
 		return err
 	}
-	return f.CloseAtomicallyReplace()
+	if err := unlist(path); err != nil {
+		return err
+	}
+	if err := f.CloseAtomicallyReplace(); err != nil {
+		return err
+	}
+	return kind.list(path)
 }
 
 // renameTarget returns the path to which a new file is renamed in order to appear at path. There is
@@ -112,21 +129,38 @@ func Bytes[T string | []byte](data T) func(io.Writer) error {
 	}
 }
 
+// A File is open for writing. Its kind must not be Commented, except in Stream.
+type File struct {
+	*os.File
+	kind Kind
+}
+
+// Close closes the file, and stores its checksum.
+func (f *File) Close() error {
+	if err := f.File.Close(); err != nil {
+		return err
+	}
+	return f.kind.list(f.Name())
+}
+
 // Create opens an empty file for writing, if Check allows it. Readers see the file grow.
-func Create(path string, kind Kind) (*os.File, error) { return open(path, kind, os.O_TRUNC) }
+func Create(path string, kind Kind) (*File, error) { return open(path, kind, os.O_TRUNC) }
 
 // Append opens a file for appending, if Check allows it.
-func Append(path string, kind Kind) (*os.File, error) { return open(path, kind, os.O_APPEND) }
+func Append(path string, kind Kind) (*File, error) { return open(path, kind, os.O_APPEND) }
 
-func open(path string, kind Kind, flag int) (*os.File, error) {
+func open(path string, kind Kind, flag int) (*File, error) {
 	if err := Prepare(path, kind); err != nil {
 		return nil, err
+	}
+	if err := unlist(path); err != nil {
+		return nil, &Error{err}
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|flag, 0o666)
 	if err != nil {
 		return nil, &Error{err}
 	}
-	return f, nil
+	return &File{f, kind}, nil
 }
 
 // Stream is Write without atomicity, and so without an fsync. It suits the many files of a search.
@@ -135,7 +169,7 @@ func Stream(path string, kind Kind, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(write(f), f.Close())
+	return errors.Join(kind.withComment(write)(f), f.Close())
 }
 
 // WriteFile streams data to a file of a directory that the command has claimed; see Claimed.
@@ -146,10 +180,10 @@ func Remove(path string, kind Kind) error {
 	if err := Check(path, kind); err != nil {
 		return err
 	}
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return nil
+	return unlist(path)
 }
 
 // RemoveClaimed removes files and directory trees that the command has claimed. It removes nothing if

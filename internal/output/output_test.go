@@ -34,7 +34,7 @@ func TestFailedWriteKeepsTheOldFile(t *testing.T) {
 	requireText(t, "own old", path)
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	require.Len(t, entries, 1)
+	require.Len(t, entries, 2, "the file and its checksum")
 	require.ErrorAs(t, Write(filepath.Join(path, "below"), own, Bytes("")), new(*Error))
 }
 

@@ -23,12 +23,12 @@ const (
 
 // historyFile writes JSON lines, and only whole ones. They are not sorted by time.
 type historyFile struct {
-	file   *os.File
+	file   *output.File
 	buffer []byte
 	err    error // the first
 }
 
-var recordingKind = output.Beginning("a recording", regexp.QuoteMeta(signature))
+var recordingKind = output.Beginning("a recording", regexp.QuoteMeta(signature)).WithoutChecksum()
 
 // checkReplaceable returns an error unless the path is free, or has an empty file. A race cannot be recorded again,
 // so only force gives up an earlier recording.

@@ -16,7 +16,8 @@ import (
 )
 
 // This file writes and clears run directories. Their run.json shows that purgelab wrote the other
-// files, and has checksums of the two that users may edit.
+// files. Package output keeps the checksums of all. Those of the two files that are meant to be edited are
+// also in run.json, so that they survive a copy without hidden files, such as a CI job's artifact.
 
 // ReportFile is the HTML report that commands add to a run directory.
 const ReportFile = "report.html"
@@ -69,7 +70,7 @@ func (r *Result) replace(dir string) error {
 			stored.Checksums[f.name] = "input" // matches no contents, so CheckDir protects the file
 			continue
 		}
-		if err := output.Stream(path, output.Claimed, f.write); err != nil {
+		if err := output.Stream(path, output.Unedited, f.write); err != nil {
 			return fmt.Errorf("run: %s: %w", f.name, err)
 		}
 	}
@@ -115,7 +116,7 @@ func DirFiles(dir string) ([]string, error) {
 }
 
 // CheckDir returns an error if writing a run to dir would replace a file that purgelab did not write,
-// or a plan or workload that was edited since.
+// or one that was edited since.
 func CheckDir(dir string) error {
 	files, err := DirFiles(dir)
 	if err != nil || len(files) == 0 {
@@ -131,28 +132,23 @@ func CheckDir(dir string) error {
 		return output.Refuse("%s is not the record of a run", filepath.Join(dir, RecordFile))
 	}
 	for _, file := range files {
-		if want, ok := stored.Checksums[filepath.Base(file)]; ok && checksum(file) != want {
-			return output.Refuse("%s has been edited, so it is not replaced", file)
+		if err := stored.check(file); err != nil {
+			return err
 		}
-	}
-	if page := filepath.Join(dir, ReportFile); slices.Contains(files, page) {
-		return output.Check(page, output.Page)
 	}
 	return nil
 }
 
-// checksum returns the hash of a file, or "" if it cannot be read.
-func checksum(file string) string {
-	f, err := os.Open(file)
-	if err != nil {
-		return ""
+// check returns an error unless a file of the run may be replaced.
+func (s storedRecord) check(file string) error {
+	name := filepath.Base(file)
+	if want, ok := s.Checksums[name]; ok && output.Checksum(file) != want {
+		return output.RefuseEdited(file)
 	}
-	defer f.Close()
-	h := xxhash.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return ""
+	if name == ReportFile {
+		return output.Check(file, output.Page)
 	}
-	return fmt.Sprintf("%016x", h.Sum64())
+	return output.Check(file, output.Unedited)
 }
 
 // ClearDir removes the DirFiles of dir. The caller has called CheckDir, or has the user's consent.

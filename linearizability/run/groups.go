@@ -187,8 +187,8 @@ func (w *Sweep) bufferLine(o *Outcome) {
 }
 
 // writeLines appends the buffered summaries of finished runs to runs.jsonl, one JSON line per run.
-func (w *Sweep) writeLines() error {
-	f, err := output.Append(filepath.Join(w.Out, RunsFile), linesKind)
+func (w *Sweep) writeLines(sum *Summary) error {
+	f, err := output.Append(filepath.Join(w.Out, RunsFile), linesKindAt(sum))
 	if err != nil {
 		return fmt.Errorf("sweep: %w", err)
 	}
@@ -220,5 +220,5 @@ func (w *Sweep) dropLines(sum *Summary) error {
 			kept = append(kept, line)
 		}
 	}
-	return output.Write(name, linesKind, output.Bytes(strings.Join(kept, "")))
+	return output.Write(name, linesKindAt(sum), output.Bytes(strings.Join(kept, "")))
 }

@@ -40,7 +40,7 @@ func TestStreamEqualsRun(t *testing.T) {
 		}
 		files, err := os.ReadDir(got)
 		require.NoError(t, err)
-		require.Len(t, files, 5, "no temporary file is left")
+		require.Len(t, files, 6, "the five files and their checksums; no temporary file is left")
 		for _, f := range files {
 			a, errA := os.ReadFile(filepath.Join(want, f.Name()))
 			b, errB := os.ReadFile(filepath.Join(got, f.Name()))

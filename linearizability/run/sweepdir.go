@@ -33,9 +33,18 @@ const (
 const seedPrefix, branchPrefix = "seed-", "branch-"
 
 var (
-	stateKind = output.Beginning("the progress of a sweep", `\x{feff}?\{\s*"flags":`)
+	// stateKind has no checksum, because a sweep reads that file, and --fresh gives up a damaged one.
+	stateKind = output.Beginning("the progress of a sweep", `\x{feff}?\{\s*"flags":`).WithoutChecksum()
 	linesKind = output.Beginning("a sweep's list of runs", `\x{feff}?\{"seed":\d+,"verdict":`)
 )
+
+// linesKindAt returns the kind of RunsFile. It has no checksum while the sweep can resume, because a power loss may leave that stale.
+func linesKindAt(sum *Summary) output.Kind {
+	if slices.Contains(sum.Done, false) && !sum.Stopped {
+		return linesKind.WithoutChecksum()
+	}
+	return linesKind
+}
 
 // ReadSweep returns the progress that is saved in dir, or nil if there is none.
 func ReadSweep(dir string) (*Summary, error) {
@@ -112,7 +121,9 @@ func (w *Sweep) claim() error {
 		if run.seed < w.From || run.seed > w.lastNumber() {
 			continue
 		}
-		if err := CheckDir(run.dir); err != nil {
+		if err := CheckDir(run.dir); errors.Is(err, output.ErrEdited) { // it names its remedy
+			return fmt.Errorf("sweep: %w", err)
+		} else if err != nil {
 			return fmt.Errorf("sweep: %w; move it, or choose another directory", err)
 		}
 	}
@@ -196,7 +207,7 @@ func (w *Sweep) save(sum *Summary) error {
 	if err != nil {
 		return err
 	}
-	if err := w.writeLines(); err != nil {
+	if err := w.writeLines(sum); err != nil {
 		return err
 	}
 	if err := output.Write(filepath.Join(w.Out, stateFile), stateKind, output.Bytes(text)); err != nil {

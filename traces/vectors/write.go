@@ -24,10 +24,10 @@ type Written struct {
 }
 
 // caseKind recognizes a compressed case by the module from which TLC computed it.
-var caseKind = output.Kind{Name: "a test vector", Matches: func(r io.Reader) bool {
+var caseKind = output.Matching("a test vector", func(r io.Reader) bool {
 	text, err := gzip.NewReader(r)
 	return err == nil && output.Beginning("", `\{"#meta":\{"format":"ITF","source":"\w*Vectors\.tla"`).Matches(text)
-}}
+})
 
 // WriteSuite writes the named suite into dir, one compressed file per case.
 func (g Generator) WriteSuite(ctx context.Context, name, dir string) (Written, error) {

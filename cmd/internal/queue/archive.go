@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -27,8 +28,14 @@ func (q *Queue) put(ctx context.Context, store jetstream.ObjectStore, name strin
 	return err
 }
 
-// upload stores the run directories in dir as one tar archive.
+// upload stores the run directories in dir as one tar archive. It first removes their checksums, which extract writes anew.
 func (q *Queue) upload(ctx context.Context, store jetstream.ObjectStore, name, dir string) error {
+	checksums, _ := fs.Glob(os.DirFS(dir), "*/"+output.ChecksumsFile) // fails only for a malformed pattern
+	for _, file := range checksums {
+		if err := output.RemoveClaimed(filepath.Join(dir, file)); err != nil {
+			return err
+		}
+	}
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() {
@@ -110,7 +117,7 @@ func extract(r io.Reader, w *run.Sweep, seeds []uint64) error {
 }
 
 func writeFile(path string, r io.Reader) error {
-	f, err := output.Create(path, output.Claimed) // by the sweep
+	f, err := output.Create(path, output.Unedited)
 	if err != nil {
 		return err
 	}

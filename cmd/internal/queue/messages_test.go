@@ -129,5 +129,5 @@ func TestExtractWritesOnlyExpectedFiles(t *testing.T) {
 		}
 		return err
 	}))
-	require.Equal(t, len(good), files)
+	require.Equal(t, len(good)+1, files, "the files, and their checksums")
 }

@@ -24,7 +24,7 @@ func WriteLostWrites(dir string, lost *lostwrite.Report) error {
 	if lost == nil {
 		return nil
 	}
-	return output.Write(filepath.Join(dir, run.LostWritesFile), output.Claimed, func(w io.Writer) error {
+	return output.Write(filepath.Join(dir, run.LostWritesFile), output.Unedited, func(w io.Writer) error {
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
 		return e.Encode(lost)

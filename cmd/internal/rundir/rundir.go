@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/lostwrite"
@@ -24,7 +25,9 @@ const ReportFile = run.ReportFile
 // run.CheckDir protects.
 func CheckReusable(dir string, s *run.Settings) error {
 	const remedy = "use an empty directory or --force"
-	if err := run.CheckDir(dir); err != nil {
+	if err := run.CheckDir(dir); errors.Is(err, output.ErrEdited) { // it names its remedy
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w; %s", err, remedy)
 	}
 	old, err := run.ReadRecord(dir)

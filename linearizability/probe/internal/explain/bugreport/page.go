@@ -22,7 +22,7 @@ func WritePage(dir string, page report.Page) error {
 	if err := report.Write(&html, page); err != nil {
 		return err
 	}
-	return output.WriteFile(filepath.Join(dir, result.ReportFile), html.Bytes())
+	return output.Stream(filepath.Join(dir, result.ReportFile), output.Page, output.Bytes(html.Bytes()))
 }
 
 func (f *failure) failurePage() report.Page {
