@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,14 +15,17 @@ import (
 )
 
 // Every made-up password contains this word, in some case, except in its encoded forms.
-var anyPassword = regexp.MustCompile(`(?i)fish|ZmlzaA`)
+var anyPassword = regexp.MustCompile(`(?i)fish|Zmlza|Zpc2|maXNo|66697368`)
 
 // declarePasswords lets the Python programs of a test quote passwords. No filter can know those in LOGGED, which
 // they print. They put REPLIED into their replies.
-const declarePasswords = `import base64, os, sys, urllib.parse
+const declarePasswords = `import base64, json, os, sys, urllib.parse
 url = os.environ["DATABASE_URL"]
 REPLIED = " ".join([url, urllib.parse.unquote(urllib.parse.urlsplit(url).password), urllib.parse.quote(url, safe=""), os.environ["PGPASSWORD"],
     os.environ["UNSUSPICIOUS"], "amqp://me:catfish@host", "password=dogfish", *sys.argv[1:]])
+FROM_FILES = [open("db.conf").read().split()[-1], open(os.environ["ANY_FILE"]).read().strip()]
+for secret in [*FROM_FILES, os.environ["PGPASSWORD"]]:
+    REPLIED += " ".join(["", secret, json.dumps(secret), repr(secret), secret.encode().hex(), base64.b64encode(b"me:" + secret.encode()).decode()])
 LOGGED = REPLIED + " lionfish " + base64.b64encode(b"fish").decode()
 `
 
@@ -29,6 +33,9 @@ func setPasswords(t *testing.T) {
 	t.Setenv("DATABASE_URL", "postgres://app:tuna%2Ftunafish@localhost/db")
 	t.Setenv("PGPASSWORD", "pufferfish")
 	t.Setenv("UNSUSPICIOUS", "Starfish 42")
+	t.Setenv("ANY_FILE", "mounted")
+	require.NoError(t, os.WriteFile("mounted", []byte("jellyfish\n"), 0o600))
+	require.NoError(t, os.WriteFile("db.conf", []byte("user: me\npassword: monkfish\n"), 0o600))
 }
 
 func editProgram(t *testing.T, name string, edits ...string) {
@@ -40,6 +47,8 @@ func editProgram(t *testing.T, name string, edits ...string) {
 	require.NoError(t, os.WriteFile(name, []byte(declarePasswords+strings.NewReplacer(edits...).Replace(string(source))), 0o644))
 }
 
+var anyNumber = regexp.MustCompile(`\d+`)
+
 // textsBelow returns the files below a directory, by their names without numbers.
 func textsBelow(t *testing.T, dir string) map[string]string {
 	texts := map[string]string{}
@@ -48,7 +57,7 @@ func textsBelow(t *testing.T, dir string) map[string]string {
 			return err
 		}
 		text, err := os.ReadFile(filepath.Join(dir, path))
-		texts[regexp.MustCompile(`\d+`).ReplaceAllString(path, "N")] += string(text)
+		texts[anyNumber.ReplaceAllString(path, "N")] += string(text)
 		return err
 	}))
 	return texts
@@ -58,14 +67,17 @@ func textsBelow(t *testing.T, dir string) map[string]string {
 func requireShareable(t *testing.T, printed string, listed []string) {
 	require.NotRegexp(t, anyPassword, printed)
 	require.NotContains(t, printed, "{port}", "only a terminal gets the user's commands")
-	named := false
 	for name, text := range textsBelow(t, "out") {
 		require.Contains(t, listed, name)
 		require.Empty(t, anyPassword.FindAllString(text, 1), name)
 		require.NotContains(t, text, "{port}", name)
-		named = named || strings.Contains(text, ".out.private")
 	}
-	require.True(t, named, "a report names the private directory")
+}
+
+// requireKeptPrivate checks that the private directory has what no filter can know.
+func requireKeptPrivate(t *testing.T) {
+	shared := strings.Join(slices.Collect(maps.Values(textsBelow(t, "out"))), "")
+	require.True(t, strings.Contains(shared, ".out.private"), "a report names the private directory")
 
 	info, err := os.Stat(".out.private")
 	require.NoError(t, err)
@@ -100,18 +112,30 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
     elif response["type"] != "ok":
         response["value"] = {"note": REPLIED}
 ` + respond}
+	// responds changes each successful response to a request.
+	responds := func(f, change string) []string {
+		return []string{respond, `    print(LOGGED, file=sys.stderr, flush=True)
+    if request["f"] == "` + f + `" and response["type"] == "ok":
+        ` + change + "\n" + respond}
+	}
 	replay := []string{"--replay", "steps.txt"}
 	for name, c := range map[string]struct {
 		broker, adapter, flags []string
 		want                   int
 	}{
-		"replay":        {nil, namesItsServer, replay, exitViolated},
-		"replays":       {nil, namesItsServer, []string{"--replay", "steps.txt", "--replay", "steps.txt", "--faults", "none"}, exitViolated},
-		"no start":      {[]string{"Server((", "sys.exit(LOGGED)\nServer(("}, nil, replay, exitUndecided},
-		"no survey":     {[]string{"Server((", "sys.exit(LOGGED)\nServer(("}, nil, []string{"--exhaustive"}, exitUndecided},
-		"adapter exits": {nil, []string{respond, `    request["f"] == "append" and sys.exit(LOGGED)` + "\n" + respond}, replay, exitUsage},
-		"search":        {crashes, namesItsServer, []string{"--exhaustive", "--steps", "1", "--faults", "none", "--time-limit", "1s", "--shrink-timeout", "1s"}, exitViolated},
-		"sweep":         {crashes, namesItsServer, []string{"--seeds", "1..1", "--duration", "1s", "--clients", "1", "--shrink-timeout", "2s"}, exitViolated},
+		"replay":                       {nil, namesItsServer, replay, exitViolated},
+		"a bare password as a message": {nil, responds("poll", `[r.update(payload=FROM_FILES[0]) for r in response["value"]["records"]]`), replay, exitViolated},
+		"passwords in a message":       {nil, responds("poll", `[r.update(payload=REPLIED) for r in response["value"]["records"]]`), replay, exitViolated},
+		"an unknown field":             {nil, responds("append", `response[FROM_FILES[0]] = response["value"][FROM_FILES[1]] = 1`), replay, exitViolated},
+		"an unknown code":              {nil, responds("append", `response["value"]["code"] = FROM_FILES[0]`), replay, exitUsage},
+		"an unknown feature":           {nil, responds("create", `response["value"]["features"] = FROM_FILES`), replay, exitUsage},
+		"a malformed line":             {nil, responds("append", `print(*FROM_FILES, REPLIED)`), replay, exitUsage},
+		"replays":                      {nil, namesItsServer, []string{"--replay", "steps.txt", "--replay", "steps.txt", "--faults", "none"}, exitViolated},
+		"no start":                     {[]string{"Server((", "sys.exit(LOGGED)\nServer(("}, nil, replay, exitUndecided},
+		"no survey":                    {[]string{"Server((", "sys.exit(LOGGED)\nServer(("}, nil, []string{"--exhaustive"}, exitUndecided},
+		"adapter exits":                {nil, []string{respond, `    request["f"] == "append" and sys.exit(LOGGED)` + "\n" + respond}, replay, exitUsage},
+		"search":                       {crashes, namesItsServer, []string{"--exhaustive", "--steps", "1", "--faults", "none", "--time-limit", "1s", "--shrink-timeout", "1s"}, exitViolated},
+		"sweep":                        {crashes, namesItsServer, []string{"--seeds", "1..1", "--duration", "1s", "--clients", "1", "--shrink-timeout", "2s"}, exitViolated},
 	} {
 		t.Run(name, func(t *testing.T) {
 			useSmallBroker(t, "append m1\npower-call all fsync */start\ndelete-records at=-1\n")
@@ -128,6 +152,7 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
 				listed = append(listed, filepath.Join("steps-N", name))
 			}
 			requireShareable(t, printed.String(), listed)
+			requireKeptPrivate(t)
 		})
 	}
 }
@@ -149,30 +174,67 @@ func TestSharedLogsAreFiltered(t *testing.T) {
 func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 	cases, err := filepath.Abs("../../traces/vectors/driver/testdata/cases")
 	require.NoError(t, err)
-	const adapter = declarePasswords + `import json
-for line in sys.stdin:
-    do = json.loads(line)["do"]
-    if do == sys.argv[1]:
-        sys.exit(LOGGED)
-    print(json.dumps({"result": "ok", "suites": ["purge"], "features": ["directory"]} if do == "hello" else
-        {"result": "ok", "messages": [], "view": {"start": 0, "end": 0, "messages": []}} if do != "apply" else {"result": "error", "why": REPLIED}), flush=True)
+	// Each case puts a statement in the place of CHANGE.
+	const adapter = declarePasswords + `for line in sys.stdin:
+    q = json.loads(line)
+    do, messages = q["do"], []
+    reply = {"result": "ok", "messages": messages, "view": {"start": 0, "end": 0, "messages": messages}}
+    if do == "hello":
+        reply = {"result": "ok", "suites": ["purge"], "features": ["directory"]}
+    elif do == "apply":
+        reply = {"result": "error", "why": REPLIED}
+    CHANGE
+    print(json.dumps(reply), flush=True)
 `
-	for exitsAt, want := range map[string]int{"hello": exitUsage, "apply": exitViolated, "view": exitViolated} {
-		t.Run(exitsAt, func(t *testing.T) {
+	// This log appends in memory, and cannot open again.
+	const storesPasswords = `if do == "open":
+        kept, config = [], q["dir"] + "/config"
+        reply = {"result": "error"} if os.path.exists(config) else reply
+        with open(config, "a") as file:
+            file.write(LOGGED)
+    elif do == "apply" and q["op"]["kind"] == "append":
+        kept, reply = kept + q["op"]["messages"], {"result": "ok"}
+    elif do in ("view", "read"):
+        messages += kept[q.get("from", 0):]
+        reply["view"]["end"] = len(kept)`
+	for name, c := range map[string]struct {
+		change  string
+		want    int
+		private bool
+	}{
+		"exit at the start":  {`do == "hello" and sys.exit(LOGGED)`, exitUsage, true},
+		"exit at a write":    {`do == "apply" and sys.exit(LOGGED)`, exitViolated, true},
+		"exit at a read":     {`do == "view" and sys.exit(LOGGED)`, exitViolated, true},
+		"a file on the disk": {storesPasswords, exitViolated, true},
+		"an error":           {`pass`, exitViolated, false},
+		"a message":          {`messages += FROM_FILES + [REPLIED]; reply.get("view", {}).update(end=3)`, exitViolated, false},
+		"an unknown result":  {`do == "apply" and reply.update(result=FROM_FILES[0])`, exitUsage, false},
+		"an unknown suite":   {`reply.update(suites=FROM_FILES)`, exitUsage, false},
+		"an unknown feature": {`reply.update(features=FROM_FILES)`, exitUsage, false},
+		"a malformed line":   {`print(*FROM_FILES, REPLIED)`, exitUsage, false},
+	} {
+		t.Run(name, func(t *testing.T) {
 			useSmallBroker(t, "")
 			setPasswords(t)
-			require.NoError(t, os.WriteFile("exits.py", []byte(adapter), 0o644))
+			require.NoError(t, os.WriteFile("leaks.py", []byte(strings.Replace(adapter, "CHANGE", c.change, 1)), 0o644))
 			var printed bytes.Buffer
 			code := execute(t.Context(), []string{
 				"vectors", "run", cases, "--case", "purge-009", "--out", "out", "--junit", "out/junit.xml", "--write-known", "out/known.txt",
-				"--", "python3", "exits.py", exitsAt, "--key=swordfish",
+				"--", "python3", "leaks.py", "--key=swordfish",
 			}, &printed, &printed)
-			require.Equal(t, want, code, printed.String())
+			require.Equal(t, c.want, code, printed.String())
 			listed := []string{"junit.xml", "known.txt"}
-			for _, dir := range []string{"purge-N-opens/", "purge-segments-N-opens/"} {
-				listed = append(listed, dir+"report.txt", dir+"before.jsonl", dir+"after.jsonl")
+			failures, err := filepath.Glob("out/purge-*")
+			require.NoError(t, err)
+			for _, dir := range failures {
+				for _, name := range []string{"report.txt", "before.jsonl", "after.jsonl"} {
+					listed = append(listed, filepath.Join(anyNumber.ReplaceAllString(filepath.Base(dir), "N"), name))
+				}
 			}
 			requireShareable(t, printed.String(), listed)
+			if c.private {
+				requireKeptPrivate(t)
+			}
 		})
 	}
 }

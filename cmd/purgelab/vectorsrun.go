@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -76,7 +77,7 @@ malformed file or a malformed reply.`,
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
 	flags.BoolVar(&f.force, "force", false, "let --write-known replace a list that has your comments")
-	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
+	flags.StringVar(&f.out, "out", "", "save each failure's requests and report below this `directory`, and its disk beside it")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
 	flags.IntVar(&f.segmentMiB, "segment-limit", fill.DefaultSegmentLimit>>20, "fill segments of up to this many `MiB`, or of 1,024 times as many messages")
@@ -204,8 +205,10 @@ func (f *vectorsRun) prepareOut(declared client.Declaration) error {
 	return makeDir("out", f.out)
 }
 
-// save writes each new kind of failure to a new directory below --out. It replaces nothing.
+// save writes each new kind of failure to a new directory below --out, and its disks to one below the private directory.
+// It replaces nothing.
 func (f *vectorsRun) save(report *explain.Report) error {
+	private := output.PrivateBeside(f.out)
 	for i := range report.Kinds {
 		k := &report.Kinds[i]
 		if f.out == "" || k.Known {
@@ -215,7 +218,14 @@ func (f *vectorsRun) save(report *explain.Report) error {
 		if err != nil {
 			return err
 		}
-		if err := k.Save(dir); err != nil {
+		disks, err := private.Create()
+		if err == nil {
+			disks, _, err = reserveDir(disks, filepath.Base(dir))
+		}
+		if err == nil {
+			err = k.Save(dir, disks)
+		}
+		if err != nil {
 			return usageError("--out: %w", err)
 		}
 	}

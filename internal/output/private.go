@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Private is the directory for what other programs have printed, which may hold passwords. It lies outside a command's
+// Private is the directory for what other programs have printed or stored, which may hold passwords. It lies outside a command's
 // output, so that the output can be shared, and only its owner can read it. It is safe for concurrent use.
 type Private struct {
 	output string

@@ -1,55 +1,78 @@
 package secrets
 
 import (
-	"bufio"
-	"errors"
-	"io"
+	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
-	"purgelab/internal/output"
+	"purgelab/internal/textfile"
 )
 
-// logExtension marks the files in a directory of logs that other programs have written.
-const logExtension = ".log"
+// This file finds the credentials in the files that a program may read, because it may print one without its name.
 
-// Log returns the text of a file in a directory of logs without the secrets.
-func (f Filter) Log(name string, text []byte) []byte {
-	if !strings.HasSuffix(name, logExtension) {
-		return text
-	}
-	return []byte(f.Foreign.Replace(string(text)))
-}
+// maxFileBytes excludes programs and data, which are larger than a configuration or a script.
+const maxFileBytes = 256 << 10
 
-// Logs removes the secrets from the logs in a directory.
-func (f Filter) Logs(dir string) error {
-	entries, err := os.ReadDir(dir)
-	for _, entry := range entries {
-		if strings.HasSuffix(entry.Name(), logExtension) {
-			err = errors.Join(err, f.rewrite(filepath.Join(dir, entry.Name())))
-		}
-	}
-	return err
-}
+// dotEnv is the file that many programs load without being told to.
+const dotEnv = ".env"
 
-// rewrite reads one line at a time, because a broker's log may be large.
-func (f Filter) rewrite(name string) error {
-	old, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer old.Close()
-	return output.Write(name, output.Claimed, func(clean io.Writer) error {
-		in, out := bufio.NewReader(old), bufio.NewWriter(clean)
-		for {
-			line, err := in.ReadString('\n')
-			_, _ = out.WriteString(f.Foreign.Replace(line)) // Flush returns the error
-			if err == io.EOF {
-				return out.Flush()
-			} else if err != nil {
-				return err
+var (
+	// setting matches a line that sets a credential in a configuration or a program. The value is in the group that matches.
+	setting = regexp.MustCompile(`(?im)^[\t -]*(?:\w+ )*["']?[\w.-]*` + credentialWord + `["']?(?:\s*:?=\s*|:\s*|[\t ]+)` +
+		`(?:"([^"\n]+)"|'([^'\n]+)'|([^\s"'(){}\[\]]+))[,;]?[\t ]*(?:(?:#|//).*)?$`)
+	// element matches a credential in XML.
+	element = regexp.MustCompile(`(?i)<[\w.-]*` + credentialWord + `>([^<\n]+)<`)
+	// pgpass matches a line of Postgres's password file.
+	pgpass = regexp.MustCompile(`(?m)^[^\s:]+:(?:\d+|\*):[^\s:]+:[^\s:]+:(.+)$`)
+	// fileName matches a word of a script or a configuration that may name another file.
+	fileName = regexp.MustCompile(`["'=\s]([\w./-]*[./][\w.-]+)|["']([\w-]+)["']`)
+)
+
+// addFile adds the credentials in a file that a command or a variable names, and in the files that this one names.
+func (s set) addFile(path string) {
+	text := smallText(path)
+	s.addFileText(text)
+	seen := map[string]bool{}
+	for _, match := range fileName.FindAllStringSubmatch(text, -1) {
+		name := match[1] + match[2]
+		for _, named := range []string{filepath.Clean(name), filepath.Join(filepath.Dir(path), name)} {
+			if !seen[named] {
+				seen[named] = true
+				s.addFileText(smallText(named))
 			}
 		}
-	})
+	}
+}
+
+func (s set) addFileText(text string) {
+	text = strings.TrimSpace(text)
+	if !strings.Contains(text, "\n") && !strings.ContainsAny(text, " \t") && !release.MatchString(text) { // a password alone
+		s.addCredential(text)
+	}
+	s.addLogins(text)
+	for _, pattern := range []*regexp.Regexp{setting, element, pgpass, quotedAssignment} {
+		for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+			s.addCredential(strings.Join(match[1:], ""))
+		}
+	}
+}
+
+// smallText returns "" unless the path names a small regular file with text. Those of /proc have no size, and may block.
+// It leaves out the body of a certificate or a key, which is slow to search and has no setting.
+func smallText(path string) string {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.Size() > maxFileBytes {
+		return ""
+	}
+	text, err := textfile.ReadFile(path, 1)
+	if err != nil || bytes.ContainsRune(text, 0) {
+		return ""
+	}
+	lines := textfile.Lines(string(text))
+	if bytes.Contains(text, []byte("-----BEGIN ")) {
+		lines = slices.DeleteFunc(lines, func(line string) bool { return !strings.ContainsAny(line, " :=") })
+	}
+	return strings.Join(lines, "\n")
 }

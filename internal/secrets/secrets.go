@@ -2,7 +2,8 @@
 //
 // purgelab writes no command there, but the programs that it starts may print their arguments. Any argument may be a
 // password, so this package removes all but the names of programs, flags, variables and existing files. It also removes
-// each run of letters and digits in an argument, because a program may print only a part of a URL, or escape it.
+// each run of letters and digits in an argument, because a program may print only a part of a URL, or escape it. It knows the
+// credentials in the environment and in the files that a command names, and the common encodings of all these.
 //
 // No filter knows every password, so whole logs stay out of reports; see output.Private. This one is for the short texts
 // that a report needs, such as a version or the error in a reply.
@@ -10,11 +11,13 @@ package secrets
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
@@ -40,6 +43,8 @@ type Sources struct {
 	Login []string
 	// Commands are shell commands, and Arguments the arguments of a program.
 	Commands, Arguments []string
+	// Program is the program that takes Arguments. Its name is no secret, but a script may hold one.
+	Program string
 	// Environment is what those programs inherit, as os.Environ returns it.
 	Environment []string
 	// GoFlags spares the word "segment" if an argument is -segment. It may also be a flag with its value, so "egment" is removed.
@@ -61,11 +66,47 @@ type Filter struct {
 	// Own is for purgelab's messages, which have already had Foreign applied to their quotations. It spares plain words and
 	// numbers, so that the argument "broker" does not garble them.
 	Own Replacer
+
+	known set
+}
+
+// Message is Foreign for a stored message that a program has returned, which may be a large random text. It leaves
+// one of only letters and digits unchanged, unless all of it is a secret.
+func (f Filter) Message(text string) string {
+	for _, c := range []byte(text) {
+		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9') {
+			return f.Foreign.Replace(text)
+		}
+	}
+	if _, secret := f.known[text]; secret && len(text) >= minEncoded {
+		return f.Foreign.Replace(text)
+	}
+	return text
+}
+
+// latest holds the last filter that New has built, because a search asks for the same one for each of its scripts.
+var latest struct {
+	sync.Mutex
+	sources string
+	filter  Filter
 }
 
 // New returns the filter for some sources.
 func New(s Sources) Filter {
+	dir, _ := os.Getwd() // the names of files are relative to it
+	sources := fmt.Sprintf("%q %#v", dir, s)
+	latest.Lock()
+	defer latest.Unlock()
+	if latest.sources != sources {
+		latest.sources, latest.filter = sources, build(s)
+	}
+	return latest.filter
+}
+
+func build(s Sources) Filter {
 	found := set{}
+	found.addFile(dotEnv)
+	found.addFile(s.Program)
 	for _, entry := range s.Environment {
 		name, value, _ := strings.Cut(entry, "=")
 		found.addVariable(name, value)
@@ -85,21 +126,43 @@ func New(s Sources) Filter {
 		found[text] = login
 	}
 	delete(found, "")
+	found.addEncodings()
 	var foreign, own []string
 	longestFirst := func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) }
 	for _, text := range slices.SortedFunc(maps.Keys(found), longestFirst) {
-		foreign = append(foreign, text, found[text])
+		mark := found[text]
+		if mark == credential {
+			mark = login
+		}
+		foreign = append(foreign, text, mark)
 		if found[text] == login || !common.MatchString(text) {
-			own = append(own, text, found[text])
+			own = append(own, text, mark)
 		}
 	}
-	return Filter{replacer{strings.NewReplacer(foreign...)}, replacer{strings.NewReplacer(own...)}}
+	return Filter{replacer{strings.NewReplacer(foreign...)}, replacer{strings.NewReplacer(own...)}, found}
 }
 
 // set maps each secret to its replacement, which is one of the constants below, and a spared word to itself.
 type set map[string]string
 
 const login, argument, variable = "[secret]", "[argument]", "[variable]"
+
+// credential marks what only seems to be a password. It is shown as login, but Filter.Own spares it if it is a plain word.
+const credential = "[credential]"
+
+// addEncodings adds the encoded forms of each secret.
+func (s set) addEncodings() {
+	for _, text := range slices.Sorted(maps.Keys(s)) {
+		if s[text] == text || len(text) < minLength {
+			continue
+		}
+		for _, form := range encodings(text) {
+			if s[form] == "" && len(form) >= minEncoded {
+				s[form] = s[text]
+			}
+		}
+	}
+}
 
 // addCommand adds the words of a shell command, with the values of the variables that they name. It runs nothing.
 func (s set) addCommand(command string) {
@@ -117,7 +180,9 @@ func (s set) addCommand(command string) {
 				programs[node.Args[0]] = true
 			}
 		case *syntax.Word:
-			if !programs[node] {
+			if programs[node] {
+				s.addFile(literal(config, node, command))
+			} else {
 				words = append(words, literal(config, node, command))
 			}
 		}
@@ -145,8 +210,11 @@ func (s set) addArguments(words []string) {
 			value = match[1]
 		}
 		switch _, missing := os.Stat(value); {
-		case missing == nil, flag.MatchString(word):
+		case missing == nil:
+			s.addFile(value)
+		case flag.MatchString(word):
 		case len(value) >= minLength:
+			s.addEmbedded(value)
 			s.addValue(value)
 		case value != word:
 			s[word] = argument

@@ -219,7 +219,7 @@ func TestKnownFailuresMatchALogWithThreads(t *testing.T) {
 func saved(t *testing.T, report *explain.Report) (dir, text string) {
 	dir = t.TempDir()
 	require.NotEmpty(t, report.Kinds, report.String())
-	require.NoError(t, report.Kinds[0].Save(dir))
+	require.NoError(t, report.Kinds[0].Save(dir, dir))
 	written, err := os.ReadFile(filepath.Join(dir, "report.txt"))
 	require.NoError(t, err)
 	return dir, string(written)

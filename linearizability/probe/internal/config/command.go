@@ -127,6 +127,9 @@ func SecretsOf(o *Options) secrets.Filter {
 		Arguments:   o.Command[min(len(o.Command), 1):],
 		Environment: os.Environ(),
 	}
+	if len(o.Command) > 0 {
+		s.Program = o.Command[0]
+	}
 	if o.NodeCommand != "" {
 		s.Commands = append(s.Commands, o.Baseline)
 	}

@@ -150,6 +150,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 	c.announce(o, begin)
 	if o.F == operation.Append {
 		c.announceAppend()
+		c.noteNames(o.Ask.Payloads)
 	}
 	var answer operation.Answer
 	err = adapter.Guard(func() (err error) {
@@ -161,6 +162,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		return err
 	})
 	err = adapter.RedactReply(err, c.options.Redact)
+	c.redactUnsent(answer.Records)
 	c.noteResult(err)
 	c.noteLatency(time.Since(begin), err)
 	o.Answer = answer

@@ -46,7 +46,7 @@ type Options struct {
 	Neighbours Neighbours
 	// Stuck, if not nil, lets a script record a wrong counter early, rather than keep those scripts waiting.
 	Stuck *StuckCounters
-	// Redact, if not nil, removes secrets from the broker's errors.
+	// Redact, if not nil, removes secrets from the broker's errors, and from the messages that no client has sent.
 	Redact secrets.Replacer
 	// Replied, if not nil, takes the latency of each request in a fault-free period.
 	Replied func(time.Duration)
@@ -64,6 +64,8 @@ type Traffic struct {
 	// scripted is set if a Player sends the requests.
 	scripted    bool
 	recreations recreations
+	// chosenNames holds the names of the appended messages that are not numbered, as a script may choose them.
+	chosenNames sync.Map
 
 	// Only Settle uses these: the delays of purges so far, round-robin counters that select
 	// the consumer to drain during a wait and directly after a purge, and the number of waits that

@@ -158,7 +158,7 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 		cause := fmt.Sprintf("%s, in the line %s; other output belongs on standard error", p.redactor.Text(err.Error()), text)
 		return adapter.Reply{}, &ProtocolError{request.Do, cause}
 	}
-	reply.Why, reply.Call = p.redactor.Text(reply.Why), p.redactor.Call(reply.Call)
+	p.redactor.reply(&reply)
 	return reply, nil
 }
 

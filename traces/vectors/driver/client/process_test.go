@@ -28,7 +28,7 @@ func TestRedactorRemovesEachFormOfAPassword(t *testing.T) {
 		{[]string{"PIN=123"}, "PIN=123 at 123", "[argument] at 123"},
 		{[]string{"-pS3cret"}, "denied for S3cret", "denied for [argument]"},
 		{[]string{"-pswordfish"}, "denied for swordfish", "denied for [argument]"},
-		{[]string{"db://me:open/sesame@host"}, "me%3Aopen%2Fsesame", "me%3A[argument]%2F[argument]"},
+		{[]string{"db://me:open/sesame@host"}, "me%3Aopen%2Fsesame", "me%3A[secret]"},
 		{[]string{"-c", "KEY=hunter2 ./log"}, "key hunter2", "key [argument]"},
 		{[]string{"(a+)\xff", "", "-"}, "got (a+)\xff - ", "got [argument] - "},
 		{[]string{"-segment", "40", "process.go"}, "process.go: segment 40 is sealed", "process.go: segment 40 is sealed"},

@@ -26,6 +26,8 @@ type Kind struct {
 	Violations []Violation `json:"violations"`
 	// Saved is the directory to which Save has written Shortest.
 	Saved string `json:"saved,omitempty"`
+	// Disks is the private directory that has the log's files of that failure.
+	Disks string `json:"disks,omitempty"`
 }
 
 // Violation groups the failures of a Kind that have the same guarantee and symptom.

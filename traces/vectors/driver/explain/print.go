@@ -216,6 +216,7 @@ func (k Kind) String() string {
 	}
 	printLine(&b, "assumes", f.Assumption)
 	printLine(&b, "saved", k.Saved)
+	printLine(&b, "private", k.Disks)
 	return b.String()
 }
 

@@ -19,9 +19,9 @@ import (
 	"purgelab/traces/vectors/driver/play"
 )
 
-// Save writes the kind's shortest failure to an empty directory: the files that the log had to open, the requests before
-// and after that, and a report. The adapter must have the feature Directory.
-func (k *Kind) Save(dir string) error {
+// Save writes the kind's shortest failure to two empty directories. private gets the files that the log had to open, which
+// may hold passwords. dir gets the requests before and after that, and a report. The adapter must have the feature Directory.
+func (k *Kind) Save(dir, private string) error {
 	sent := k.Shortest.Transcript
 	split := decisiveOpen(sent)
 	var before, after bytes.Buffer
@@ -40,7 +40,7 @@ func (k *Kind) Save(dir string) error {
 		default:
 			disks++
 			s.Dir = diskName(disks)
-			if err := exportDisk(s.Opened.Disk, filepath.Join(dir, s.Dir)); err != nil {
+			if err := exportDisk(s.Opened.Disk, filepath.Join(private, s.Dir)); err != nil {
 				return err
 			}
 		}
@@ -48,8 +48,8 @@ func (k *Kind) Save(dir string) error {
 			return err
 		}
 	}
-	report := k.String() + "\n" + strings.Join(instructions(k.Shortest, split), "\n") + "\n"
-	k.Saved = dir
+	report := k.String() + "\n" + strings.Join(instructions(k.Shortest, split, private), "\n") + "\n"
+	k.Saved, k.Disks = dir, private
 	return errors.Join(
 		output.WriteFile(filepath.Join(dir, "before.jsonl"), before.Bytes()),
 		output.WriteFile(filepath.Join(dir, "after.jsonl"), after.Bytes()),
@@ -94,9 +94,9 @@ func decisiveOpen(sent []inject.SentRequest) int {
 }
 
 // instructions says how to use the saved files, and what plain files cannot reproduce.
-func instructions(f play.Failure, split int) []string {
+func instructions(f play.Failure, split int, private string) []string {
 	lines := []string{
-		"The directory disk holds the files that the log had to open after the requests in before.jsonl.",
+		"The directory " + filepath.Join(private, diskName(1)) + " holds the files that the log had to open after the requests in before.jsonl.",
 		"Open a copy of it with your own code, and send the requests in after.jsonl. The last reply shows the failure.",
 	}
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }

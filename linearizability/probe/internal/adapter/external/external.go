@@ -220,7 +220,7 @@ func (b *broker) parseAnswer(f string, o *operation.Op, response json.RawMessage
 		return nil, invalid(f, errors.New("code: expected a reply code of the contract; report any other error as the request's failure"))
 	}
 	for _, note := range recording.Notes {
-		b.Warn("in the adapter's response to %s, %s: %s", f, b.redact(note.What), note.Why)
+		b.Warn("in the adapter's response to %s, %s: %s", f, b.redact(note.What), b.redact(note.Why))
 	}
 	return &recording.Ops[0], nil
 }
