@@ -129,7 +129,7 @@ func BetweenMounts(f func() error) error {
 }
 
 // Start implements Volume. The disk serves the sync and syncfs calls of the program and its descendants. Unless this process
-// runs as root, they cannot gain privileges, as through sudo.
+// runs as root, they cannot gain privileges, as through sudo. The caller must use the function Wait in place of cmd.Wait.
 func (d *Disk) Start(cmd *exec.Cmd) error {
 	if d.starter == nil { // Restore has put the files into a plain directory
 		return BetweenMounts(cmd.Start)
@@ -211,6 +211,9 @@ func (d *Disk) FailFsyncs(fail bool) (failed int) {
 // only when the kernel writes the page back, at the latest when the program ends. Without Host.WriteBack, a Snapshot
 // may therefore lack writes that a kill would have kept.
 func (d *Disk) WasMapped() bool { return d.mapped.Load() }
+
+// FailingSyncfs is the result of Lacking after a syncfs has succeeded although the disk has failed it.
+const FailingSyncfs = "syncfs with an injected error below another seccomp listener"
 
 // Lacking names the latest call that the disk has refused because it does not have it, or returns "".
 func (d *Disk) Lacking() string { return *cmp.Or(d.lacking.Load(), new("")) }

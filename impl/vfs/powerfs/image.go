@@ -23,7 +23,7 @@ var Kinds = []string{FUSE, Ext4, XFS, Btrfs}
 
 // Volume is a mounted file system that can lose power.
 type Volume interface {
-	// Start starts a program that uses the volume.
+	// Start starts a program that uses the volume. The function Wait waits for it.
 	Start(*exec.Cmd) error
 	// CutPower may precede LosePower as soon as the users have been sent SIGKILL. Without it, an fsync
 	// in progress completes before its process exits.

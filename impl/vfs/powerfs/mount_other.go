@@ -33,3 +33,6 @@ type starter struct{}
 
 func (*starter) start(*exec.Cmd) error { return ErrUnavailable }
 func (d *Disk) releaseStarter()        {}
+
+// Wait is cmd.Wait for a program that Start may have started.
+func Wait(cmd *exec.Cmd) error { return cmd.Wait() }

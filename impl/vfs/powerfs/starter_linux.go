@@ -8,14 +8,13 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
 // The kernel answers a sync or a syncfs without asking a FUSE disk. A seccomp filter therefore hands those two calls
-// to this process; see seccomp_unotify(2).
+// to this process; see seccomp_unotify(2), and tracer_linux.go for a machine that allows no further listener.
 
 // A starter is a thread with that filter, which its children inherit. The thread never ends, because the kernel would
 // then send the parent-death signal to every process that the thread has ever started. A later mount uses it again.
@@ -23,6 +22,8 @@ type starter struct {
 	work chan func()
 	// disks returns the disks that the children's calls reach.
 	disks atomic.Pointer[func() []*Disk]
+	// traces is set if the thread could not get the filter, so that a tracer starts each program instead.
+	traces bool
 }
 
 // idleStarters holds the starters that no mount uses.
@@ -74,8 +75,15 @@ func newStarter() (*starter, error) {
 		}
 	}()
 	return s, s.run(func() error {
-		listener, err := filterSyncs()
-		if err == nil {
+		// The second flag keeps a signal from restarting a call that the disk is serving. Linux has it since 5.19.
+		listener, err := filterSyncs(unix.SECCOMP_RET_USER_NOTIF, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER|unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
+		if errors.Is(err, unix.EINVAL) {
+			listener, err = filterSyncs(unix.SECCOMP_RET_USER_NOTIF, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER)
+		}
+		if errors.Is(err, unix.EBUSY) {
+			s.traces = true
+			return nil
+		} else if err == nil {
 			go s.listen(listener)
 		}
 		return err
@@ -89,7 +97,12 @@ func (s *starter) run(f func() error) error {
 	return <-result
 }
 
-func (s *starter) start(cmd *exec.Cmd) error { return s.run(cmd.Start) }
+func (s *starter) start(cmd *exec.Cmd) error {
+	if s.traces {
+		return startTraced(cmd, *s.disks.Load())
+	}
+	return s.run(cmd.Start)
+}
 
 // architectures has seccomp's name for each value of GOARCH.
 var architectures = map[string]uint32{
@@ -97,8 +110,9 @@ var architectures = map[string]uint32{
 	"loong64": unix.AUDIT_ARCH_LOONGARCH64, "ppc64le": unix.AUDIT_ARCH_PPC64LE, "riscv64": unix.AUDIT_ARCH_RISCV64, "s390x": unix.AUDIT_ARCH_S390X,
 }
 
-// filterSyncs installs the filter on the calling thread, and returns the descriptor at which the calls arrive.
-func filterSyncs() (listener uintptr, _ error) {
+// filterSyncs installs a filter on the calling thread, which takes an action for the two calls. If the flags ask for a
+// listener, it returns the descriptor at which the calls arrive.
+func filterSyncs(action uint32, flags uintptr) (listener uintptr, _ error) {
 	const (
 		load, jumpIfEqual, finish = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, unix.BPF_RET | unix.BPF_K
 		numberOffset, archOffset  = 0, 4 // in struct seccomp_data
@@ -114,24 +128,16 @@ func filterSyncs() (listener uintptr, _ error) {
 		{Code: jumpIfEqual, K: unix.SYS_SYNC, Jt: 2},
 		{Code: jumpIfEqual, K: unix.SYS_SYNCFS, Jt: 1},
 		{Code: finish, K: unix.SECCOMP_RET_ALLOW},
-		{Code: finish, K: unix.SECCOMP_RET_USER_NOTIF},
+		{Code: finish, K: action},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	install := func(flags uintptr) (status syscall.Errno) {
-		flags |= unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_SPEC_ALLOW
-		listener, _, status = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
-		return status
-	}
 	if os.Geteuid() != 0 { // the kernel requires it
 		if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 			return 0, os.NewSyscallError("prctl", err)
 		}
 	}
-	// The flag keeps a signal from restarting a call that the disk is serving. Linux has it since 5.19.
-	status := install(unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
-	if status == unix.EINVAL {
-		status = install(0)
-	}
+	flags |= unix.SECCOMP_FILTER_FLAG_SPEC_ALLOW
+	listener, _, status := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
 	if status != 0 {
 		return 0, os.NewSyscallError("seccomp", status)
 	}

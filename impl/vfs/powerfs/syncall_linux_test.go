@@ -19,7 +19,7 @@ func runIn(start func(*exec.Cmd) error, dir, command string) error {
 	if err := start(cmd); err != nil {
 		return err
 	}
-	return cmd.Wait()
+	return Wait(cmd)
 }
 
 func mountOrSkip(t *testing.T) *Disk {

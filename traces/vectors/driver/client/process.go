@@ -280,9 +280,9 @@ func (p *Process) end(grace time.Duration) *ExitError {
 	_ = p.output.SetReadDeadline(time.Now().Add(grace))
 	_, _ = io.Copy(io.Discard, p.output)
 	_ = p.output.Close()
-	// The process is not reaped yet, so its ID still names its group.
+	// Unless it is traced, the process is not reaped yet, so its ID still names its group.
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
-	_ = p.cmd.Wait() // ProcessState has the outcome
+	_ = powerfs.Wait(p.cmd) // ProcessState has the outcome
 	exit := &ExitError{Status: p.cmd.ProcessState.String(), Stderr: p.redactor.Text(p.stderr.cause())}
 	p.pid.Store(0)
 	p.cmd = nil

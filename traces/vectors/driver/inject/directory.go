@@ -332,6 +332,8 @@ func (d *Directory) blameDisk(q adapter.Request, reply adapter.Reply, err error)
 	failure := client.ResultText(reply)
 	exit, exited := errors.AsType[*client.ExitError](err)
 	switch {
+	case call == powerfs.FailingSyncfs && q.Do != adapter.Close: // the log has not seen its fault
+		return &client.UndecidedError{Cause: "the driver's disk does not support " + call}
 	case call == "", d.tolerated[call], d.armed, q.Do == adapter.Close:
 		return nil
 	case reply.Result == adapter.OK:

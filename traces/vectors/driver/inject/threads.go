@@ -155,7 +155,8 @@ func (t *threads) scan(pid int) (runs bool, inCalls int) {
 			if t.runs(dir) {
 				return true, 0
 			}
-		case bytes.Contains(sleepsIn, []byte("request_wait_answer")), bytes.HasPrefix(sleepsIn, []byte("seccomp_")): // FUSE, or a syncfs
+		case bytes.Contains(sleepsIn, []byte("request_wait_answer")), // FUSE
+			bytes.HasPrefix(sleepsIn, []byte("seccomp_")), bytes.HasPrefix(sleepsIn, []byte("ptrace_")): // a sync or a syncfs
 			inCalls++
 		default:
 			t.hasWchan = true

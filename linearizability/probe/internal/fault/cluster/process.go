@@ -51,7 +51,7 @@ func startProcess(disk powerfs.Volume, command Command, dir, log string, stdin, 
 	}
 	p := &Process{cmd: cmd, done: make(chan struct{})}
 	go func() {
-		_ = cmd.Wait() // the result is in cmd.ProcessState
+		_ = powerfs.Wait(cmd) // the result is in cmd.ProcessState
 		close(p.done)
 	}()
 	return p, nil
