@@ -4,8 +4,6 @@ import (
 	"errors"
 	"sync"
 	"time"
-
-	"purgelab/impl/vfs/powerfs"
 )
 
 // A node can hold its simulated disk long after SIGKILL. The kernel closes its descriptors one by one, and the disk may
@@ -18,12 +16,12 @@ const interruptGrace = time.Second
 var errAbandoned = errors.New("interrupted")
 
 // release calls f for several nodes at once, and waits for it. If an interrupt has come and the grace period has passed,
-// it detaches the simulated disks of the nodes for which f has not returned. Those nodes cannot be used again.
+// it detaches the disks of the nodes for which f has not returned. Those nodes cannot be used again.
 func release(interrupt <-chan struct{}, nodes []*Node, f func(*Node) error) error {
 	errs := make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
-		if _, simulated := n.disk.(*powerfs.Disk); !simulated {
+		if n.disk == nil {
 			all.Go(func() { errs[i] = f(n) })
 		} else if !n.abandoned {
 			all.Go(func() { errs[i] = n.awaitOrAbandon(interrupt, f) })
@@ -31,6 +29,16 @@ func release(interrupt <-chan struct{}, nodes []*Node, f func(*Node) error) erro
 	}
 	all.Wait()
 	return errors.Join(errs...)
+}
+
+// remount is release for a function that unmounts a node's disk and mounts it again. It returns errAbandoned if that
+// function may still be running.
+func (c *Cluster) remount(n *Node, f func() error) error {
+	err := release(c.interrupt, []*Node{n}, func(*Node) error { return f() })
+	if n.abandoned {
+		return errAbandoned
+	}
+	return err
 }
 
 func (n *Node) awaitOrAbandon(interrupt <-chan struct{}, f func(*Node) error) error {

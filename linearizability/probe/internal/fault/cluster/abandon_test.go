@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"os"
 	"strconv"
 	"strings"
@@ -31,10 +33,32 @@ for _ in range(int(sys.argv[2])):
 print(os.getpid(), flush=True)
 time.sleep(600)
 `
-	for name, leak := range map[string][]string{"descriptors": {"node", "512"}, "descriptors, stopped first": {"node", "512"}, "a child": {"child", "1"}} {
-		t.Run(name, func(t *testing.T) {
+	steps := map[string]func(*Cluster){
+		"end":  func(*Cluster) {},
+		"kill": func(c *Cluster) { _, _ = c.Stop(c.interrupt, []int{0}, syscall.SIGKILL) },
+		"power loss": func(c *Cluster) {
+			_, _ = c.CutPower([]int{0})
+			_, _ = c.Stop(c.interrupt, []int{0}, syscall.SIGKILL)
+			_, _ = c.LosePower([]int{0}, powerfs.State{Rule: powerfs.KeepNone}, nil)
+		},
+		"restore": func(c *Cluster) {
+			_, _ = c.Stop(c.interrupt, []int{0}, syscall.SIGKILL)
+			_ = c.Restore(0, nil, true, true)
+		},
+	}
+	leaks := map[string][]string{"descriptors": {"node", "512"}, "a child": {"child", "1"}}
+	for _, test := range [][3]string{
+		{"descriptors", "end"}, {"descriptors", "kill"}, {"descriptors", "power loss"},
+		{"a child", "end"}, {"a child", "power loss"}, {"a child", "restore"}, {"a child", "end", powerfs.Ext4}, {"a child", "power loss", powerfs.Ext4},
+	} {
+		name, leak, step, disk := test[0], leaks[test[0]], steps[test[1]], cmp.Or(test[2], powerfs.FUSE)
+		t.Run(strings.Join(test[:], " "), func(t *testing.T) {
+			t.Parallel()
 			interrupt := make(chan struct{})
-			c, err := New(Options{Nodes: 1, Logs: t.TempDir(), Disk: powerfs.FUSE, Interrupt: interrupt})
+			c, err := New(Options{Nodes: 1, Logs: t.TempDir(), Disk: disk, Interrupt: interrupt})
+			if errors.Is(err, powerfs.ErrUnavailable) || errors.Is(err, os.ErrPermission) {
+				suite.Unsupported(t, err)
+			}
 			require.NoError(t, err)
 			c.Nodes[0].Command.Args = append([]string{python, "-c", program}, leak...)
 			require.NoError(t, c.StartAll())
@@ -47,9 +71,7 @@ time.sleep(600)
 
 			close(interrupt)
 			begin := time.Now()
-			if strings.HasSuffix(name, "stopped first") {
-				_, _ = c.Stop(interrupt, []int{0}, syscall.SIGKILL)
-			}
+			step(c)
 			require.NoError(t, c.Close())
 			require.Less(t, time.Since(begin), 5*time.Second)
 			require.NoDirExists(t, c.Dir())

@@ -289,13 +289,17 @@ func (c *Cluster) LosePower(nodes []int, state powerfs.State, r *rand.Rand) (tot
 	unchanged := 0
 	for _, i := range nodes {
 		n := c.Nodes[i]
-		if n.abandoned {
-			return total, errAbandoned
+		var loss *powerfs.Loss
+		lose := func(state powerfs.State) error {
+			return c.remount(n, func() (err error) {
+				loss, err = n.disk.LosePower(state, r)
+				return err
+			})
 		}
-		loss, err := n.disk.LosePower(state, r)
+		err := lose(state)
 		if errors.Is(err, powerfs.ErrNoChange) {
 			unchanged++
-			loss, err = n.disk.LosePower(powerfs.State{Rule: powerfs.KeepAll}, r)
+			err = lose(powerfs.State{Rule: powerfs.KeepAll})
 		}
 		switch err = errors.Join(err, n.boot()); {
 		case err != nil:
@@ -317,10 +321,7 @@ func (c *Cluster) LosePower(nodes []int, state powerfs.State, r *rand.Rand) (tot
 // if that crash was a power loss.
 func (c *Cluster) Restore(node int, files powerfs.Files, simulated, rebooted bool) error {
 	n := c.Nodes[node]
-	if n.abandoned {
-		return errAbandoned
-	}
-	if err := n.disk.(*powerfs.Disk).Restore(files, simulated); err != nil || !rebooted {
+	if err := c.remount(n, func() error { return n.disk.(*powerfs.Disk).Restore(files, simulated) }); err != nil || !rebooted {
 		return err
 	}
 	return n.boot()
