@@ -132,6 +132,10 @@ func answer(log Log, q request) (r response) {
 // child describes the processes that serve the log of one call of TestCrashes.
 type child struct {
 	Config
+	// accepted is set during a search, and acceptedLines describes it afterwards.
+	accepted      *accepted
+	acceptedLines []string
+
 	test string
 	call int
 	// disk is powerfs.FUSE, or empty on a machine without it.

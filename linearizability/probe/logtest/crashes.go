@@ -30,7 +30,7 @@ func TestCrashes(t *testing.T, open func(t *testing.T, dir string) Log) {
 
 // TestCrashes tests what a log does about crashes and I/O errors. For each short script that ends with a
 // deletion, it kills the log's process before each file system call and after each reply, opens the log on every state that a
-// power loss can leave there, and makes each call fail. The log must keep what it has acknowledged, and delete all or nothing.
+// power loss can leave there on ext4, and makes each call fail. The log must keep what it has acknowledged, and delete all or nothing.
 //
 // The function open must open the log in dir, which is empty at first, and must fail t if it cannot. A log may
 // refuse to open after a failed call or a torn write, unless the request reported success after its call had failed.
@@ -96,6 +96,9 @@ func (c *child) search(ctx context.Context, report func(string, *search.SweepRes
 	if c.CallWindow < 0 || c.MaxFreeDelay < 0 {
 		return nil, errors.New("Config.CallWindow and Config.MaxFreeDelay must not be negative")
 	}
+	if c.accepted, err = newAccepted(c.Config); err != nil {
+		return nil, err
+	}
 	x := &search.Exhaustive{Options: config.Defaults("logtest"), Steps: c.steps(), TimeLimit: max(cmp.Or(c.TimeLimit, defaultTimeLimit), 1), CallWindow: c.CallWindow}
 	x.Faults, x.MaxFreeDelay, x.ShrinkTimeout = c.faults(), c.MaxFreeDelay, shrinkTimeout
 	x.ShareLogs = true // the directory is temporary, and only the test prints its logs
@@ -108,11 +111,13 @@ func (c *child) search(ctx context.Context, report func(string, *search.SweepRes
 	x.Updated = func(r *search.SweepResult) { reports.failures(ctx, r, false) }
 	harness := search.Harness{Player: reports.player, AfterFailure: afterFailure, Configure: func(p *crashstate.Plan) {
 		p.WindowOption, p.Bystander, p.OnlySkews, p.Restart = "Config.CallWindow", c.shares, c.disk == "", fault.Kill
+		p.OnlyExt4 = !c.POSIX
 	}}
 	r, err := harness.Run(ctx, x)
 	if err == nil {
 		reports.failures(ctx, r, true)
 		reports.undecided(r)
+		c.acceptedLines, err = c.accepted.finish(r.Verdict == verdict.Pass)
 	}
 	return r, err
 }

@@ -45,6 +45,8 @@ const (
 	cleansUpLate        = "rewrites-its-file-in-place-a-while-after-a-deletion"
 	leaksSpace          = "keeps-a-copy-of-its-file"
 	movesSecondLog      = "moves-a-second-log-aside-during-a-deletion"
+	// syncsAnotherFile is safe on ext4, where the fsync of a new file commits the earlier rename too.
+	syncsAnotherFile = "syncs-a-new-file-in-place-of-the-directory"
 )
 
 func openSaved(flaw string) func(*testing.T, string) Log {
@@ -119,6 +121,8 @@ func (l *savedLog) save(deletes bool) error {
 	switch {
 	case l.flaw == skipsDirectoryFsync && deletes, l.flaw == rollsUnsynced && l.writes == 5:
 		steps = steps[:3]
+	case l.flaw == syncsAnotherFile:
+		steps[3] = func() error { return errors.Join(os.WriteFile(temporary, text, 0o644), fsync(temporary)) }
 	case l.flaw == savesLazily && deletes && len(l.Messages) > 0:
 		steps = nil
 	case l.flaw == swallowsFsyncError, l.flaw == appendSwallowsError && !deletes:

@@ -118,6 +118,15 @@ type Config struct {
 	// CallWindow is the time after a reply in which the log's file system calls still get faults. Raise it for a log
 	// that cleans up in the background. 0 selects 400 milliseconds.
 	CallWindow time.Duration
+	// POSIX adds the power losses that POSIX allows, and that ext4 does not leave in its default mode.
+	POSIX bool
+	// Waive names the guarantees that the log does not give: "durable-removal", "atomic-removal", "atomic-append",
+	// "durable-reads" or "torn-writes". docs/vectors.md defines them.
+	Waive []string
+	// Known, if not empty, is a file that lists the failures to accept. Any other still fails the test.
+	Known string
+	// WriteKnown makes the test accept every failure, and list them in the file Known. It replaces no list that has your comments.
+	WriteKnown bool
 	// MaxFreeDelay, if not 0, requires a deletion to free the disk space of its messages within that time.
 	MaxFreeDelay time.Duration
 	// SkipWithoutFUSE accepts a machine that cannot mount the simulated disk. There the test only kills the log after

@@ -80,7 +80,7 @@ func (p *player) playOnChild(ctx context.Context, s *exhaustive.Case, plan *cras
 		Inject:    func(nemesis *fault.Nemesis) script.Injector { return &failingCalls{nemesis, n.remoteLog} },
 		Bystander: n.secondTopic,
 	}
-	job := p.job(s.Script, n.remoteLog, &p.profile, p.timeout())
+	job := p.job(p.onDisk(s.Script), n.remoteLog, &p.profile, p.timeout())
 	job.EndsWithTrace = plan != nil
 	runs := []*crashstate.Run{{Case: s, Recording: target.Play(ctx, job)}}
 	if plan != nil {
@@ -92,6 +92,14 @@ func (p *player) playOnChild(ctx context.Context, s *exhaustive.Case, plan *cras
 		trials = append(trials, p.trial(ctx, run, logs))
 	}
 	return trials
+}
+
+// onDisk returns the script with power losses that ext4 can cause, unless the test asks for those of POSIX.
+func (p *player) onDisk(s *script.Script) *script.Script {
+	if p.POSIX {
+		return s
+	}
+	return cmp.Or(s.Journaled(), s)
 }
 
 func (p *player) unplayed(ctx context.Context, s *exhaustive.Case, err error) play.Trial {
@@ -106,6 +114,11 @@ func (p *player) trial(ctx context.Context, run *crashstate.Run, logs play.Logs)
 			r.Result.Reason = r.Ending
 		}
 	}
+	if only := fault.OnlyPOSIX(r.Result.Faults); only != nil && *only && !p.POSIX && r.Result.Verdict != verdict.Pass {
+		// Only shrinking leads to such a state, and its result must be a failure on ext4.
+		r.Result.Verdict, r.Result.Violations, r.Result.Reason, r.Incomplete, r.Ending = verdict.Pass, nil, "", nil, ""
+	}
+	p.accepted.excuse(ctx, r)
 	return play.Trial{Case: run.Case, Recording: r, Calls: run.Recording}
 }
 

@@ -59,8 +59,12 @@ func (p *reporter) describe(ctx context.Context, run *play.Recording) string {
 	if run.LostNode() {
 		fmt.Fprintf(&text, "output of the log's process:\n%s\n", indent(string(run.Logs[logName])))
 	}
+	if len(run.Result.Violations) > 0 {
+		failure, _ := describeFailure(ctx, run, triage.Harms(run.Result.Violations)[0])
+		fmt.Fprintf(&text, "as a known failure: %s\n", failure)
+	}
 	text.WriteString("script, after which the test opens the log and reads everything back:")
-	for _, step := range run.Script.WithoutOwnSteps().Steps {
+	for _, step := range p.onDisk(run.Script).WithoutOwnSteps().Steps {
 		text.WriteString("\n" + indent(step.String()))
 	}
 	if traced := run.Script.Traced(); traced != nil { // a fault between the requests lists no calls
@@ -90,5 +94,5 @@ func (c *child) summary(r *search.SweepResult) string {
 	if r.Passed < r.Probes {
 		lines = append(lines, "results of "+r.Tally())
 	}
-	return strings.Join(lines, "\n")
+	return strings.Join(append(lines, c.acceptedLines...), "\n")
 }

@@ -31,7 +31,7 @@ func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording
 			continue
 		}
 		if at.late = r.late; !f.FailsCall {
-			for _, state := range r.states(f, s.Nodes > 1) {
+			for _, state := range r.states(f, s.Nodes > 1, false) {
 				scripts = append(scripts, with(state.steps(at, f), rest))
 			}
 			return scripts

@@ -63,6 +63,8 @@ type Plan struct {
 	Bystander bool
 	// Store is set if the calls go to an external store. It has no snapshots and loses no power, so each trial is a script.
 	Store bool
+	// OnlyExt4 leaves out the crash states that ext4 cannot leave.
+	OnlyExt4 bool
 	// OnlySkews is set if no call can be held, so that races depend on timing. Restart follows each race, unless it is nil.
 	OnlySkews bool
 	Restart   *fault.Fault

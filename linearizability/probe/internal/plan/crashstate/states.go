@@ -89,7 +89,7 @@ type state struct {
 // states returns the crash states of a recording that differ in their files, the plainest first. Of those with
 // equal files it keeps one with the longest history, which allows the broker the least. In a cluster the other
 // nodes have gone on meanwhile, so only states at the same call are equal.
-func (r *recording) states(crash *fault.Fault, cluster bool) (distinct []*state) {
+func (r *recording) states(crash *fault.Fault, cluster, onlyExt4 bool) (distinct []*state) {
 	if r.After == nil {
 		return r.kills()
 	}
@@ -105,7 +105,8 @@ func (r *recording) states(crash *fault.Fault, cluster bool) (distinct []*state)
 			continue
 		}
 		for _, named := range r.outcomes(snapshot, crash) {
-			if files, loss, err := snapshot.After(named); err == nil { // otherwise the write cannot be torn
+			files, loss, err := snapshot.After(named) // fails if the write cannot be torn
+			if err == nil && !(onlyExt4 && loss.OnlyPOSIX) {
 				all = append(all, &state{recording: r, State: named, place: place, lines: r.past.Lines(at), files: files, loss: loss})
 			}
 		}
@@ -188,7 +189,7 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	if crash == nil || t.redundant {
 		return nil
 	}
-	states := r.states(crash, cluster)
+	states := r.states(crash, cluster, p.OnlyExt4)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	namesChange := func(s *state) bool { return s.NamesChange() }
