@@ -20,7 +20,24 @@ func (m *Model) addDeletion(s search.Step) {
 	default:
 		return
 	}
+	m.noteDeletion(&m.Ops[s.Op])
 	m.Push(s, machine.Part{})
+}
+
+func (m *Model) noteDeletion(o *operation.Op) {
+	if !m.LateLimits || !request.Granted(o) {
+		return
+	}
+	if m.deletedBy == nil {
+		m.deletedBy = map[int64]int64{}
+	}
+	m.deletedBy[offsets.Of(o.Ask.At)] = o.Return
+}
+
+// deletedBefore reports whether the deletion of a message was acknowledged before the append of a newer one began.
+func (m *Model) deletedBefore(older, newer *machine.Message) bool {
+	time, deleted := m.deletedBy[older.At]
+	return deleted && newer.AppendedBy != machine.NoOp && time < m.Ops[newer.AppendedBy].Call
 }
 
 func (x *streamStep) deleteMessage() bool {

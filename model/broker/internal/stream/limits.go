@@ -114,22 +114,34 @@ func (x *streamStep) selectBelow(below int64, filter string) (out []machine.Entr
 	return out
 }
 
-// isSuperseded reports whether enough newer messages of its subject are stored for compaction to remove e.
+// isSuperseded reports whether compaction may have removed e, because enough newer messages of its subject have been stored
+// at one time. A deletion of one of those since then does not bring e back.
 func (x *streamStep) isSuperseded(e machine.Entry) bool {
 	needed := x.model.Limits.PerSubject
 	if needed == 0 || e.Subject == "" {
 		return false
 	}
 	placed, incomplete := x.model.Successors(e.Message, e.Offset)
-	if incomplete {
-		return slices.Contains(x.model.Superseded(x.live.all()), e)
+	if incomplete && slices.Contains(x.model.Superseded(x.live.all()), e) {
+		return true
 	}
-	for n := 0; n < len(placed) && placed[n].At < x.end && needed > 0; n++ {
-		if _, live := x.find(placed[n]); live {
+	for _, m := range e.Peers().Unplaced {
+		if at, live := x.find(m); live && at > e.Offset {
 			needed--
 		}
 	}
-	return needed == 0
+	var together []*machine.Message // those that may have been stored when the latest of them was appended
+	for _, m := range placed {
+		if m.At >= x.end {
+			break
+		}
+		together = slices.DeleteFunc(together, func(older *machine.Message) bool { return x.model.deletedBefore(older, m) })
+		together = append(together, m)
+		if len(together) >= needed {
+			return true
+		}
+	}
+	return false
 }
 
 // mayLackTombstone checks a read that lacks a tombstone. Compaction drops one together with the values of its key, which

@@ -35,6 +35,8 @@ type Model struct {
 	vacant []int64
 	// repositions are the creations, deletions and seeks of each consumer.
 	repositions map[string]machine.Activity
+	// deletedBy holds, for each position, the time of the reply that has acknowledged its deletion; only with LateLimits.
+	deletedBy map[int64]int64
 	// onlyPurges is set if no other request removes messages.
 	onlyPurges bool
 	gradual    bool // some purge is gradual
