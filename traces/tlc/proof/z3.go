@@ -23,7 +23,7 @@ import (
 
 // The release of Z3 that is downloaded, from the package that its makers publish on PyPI.
 const (
-	z3Release = "4.15.4.0"
+	z3Release = "5.5.0.0"
 	z3Package = "z3-solver==" + z3Release
 	z3File    = "z3-" + z3Release // in the tool directory
 	z3InWheel = "z3_solver-" + z3Release + ".data/data/bin/z3"
@@ -31,10 +31,10 @@ const (
 
 // z3Sums holds the SHA-256 of the z3 program in each platform's Python wheel.
 var z3Sums = map[string]string{
-	"darwin/amd64": "352375790c75b7cabda6b92b0721dd0fc95613d6a86afd949e1c6559eaada3ab",
-	"darwin/arm64": "2f4cc81460f49c8c9b8d4851df08282450ce223a961f20d35b3a036b2584ad88",
-	"linux/amd64":  "1bfaf5bbe81fd0b7800500ee08eef426aaabe18f8b9c4c4c32adffcd72f86cd5",
-	"linux/arm64":  "bbea82f99718e57d939db27db7a6e3afb2dfdee4bd11dd0858e5cfefbdf80fa1",
+	"darwin/amd64": "925b53d178c6bcc9f6c91ab4a47d6295a991cba710b92328a9ce5aaab35e04cc",
+	"darwin/arm64": "f14c495a26147f522d49e0ee82f875163b36599d39ebbaa8e6559f669f0e56b0",
+	"linux/amd64":  "da6ff4e0768c4deb4fff02b9feb77d7f0a300fcef85dccb96dff896330e874fa",
+	"linux/arm64":  "61a9fdcb995c7d0a8f63d9afed24bf60415362458c24a6ba19b9d4678aadb59a",
 }
 
 const z3Advice = "install Z3 (Debian and Ubuntu: apt-get install z3; macOS: brew install z3)"
@@ -42,7 +42,7 @@ const z3Advice = "install Z3 (Debian and Ubuntu: apt-get install z3; macOS: brew
 // Z3 is a z3 program that has been located and is ready to run.
 type Z3 struct {
 	Path    string
-	Version string // such as "4.15.4"
+	Version string // such as "5.5.0"
 	Source  string // where the program came from, for messages
 }
 
