@@ -10,7 +10,7 @@ SHELL       := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help tools build install dist demo test test-integration test-e2e test-nightly test-race test-full check prove spec spec-full spec-nightly
 .PHONY: servers race-packages test-browser server server-probe server-probe-quick planted engines engine-tools bench-engines
-.PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
+.PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix vectors bench benchmarks clean
 
 GO          ?= go
 BIN         := bin/purgelab
@@ -291,6 +291,9 @@ minimize: build ## shrink one failing run per defect: out/minimize.md
 matrix: tools ## recompute the guarantee matrix and its embedded data (about 45 minutes): out/matrix.md
 	$(BIN) matrix --out docs/guarantees.md --state $(OUT)/matrix
 	$(GO) run ./cmd/purgelab matrix --embedded --out $(OUT)/matrix.md >/dev/null
+
+vectors: tools ## generate the built-in test vectors again, after a change of their modules (about 3 minutes)
+	PURGELAB_SUITE=integration $(GO) test -count 1 -timeout 30m ./traces/vectors/shipped -run TestSuitesEqualTheGeneratedOnes -update
 
 benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.md
 	$(GO) test ./linearizability/foreign/contract -run '^$$' -bench Figures -benchtime 1x -timeout 0 -figures $(abspath docs/benchmarks.md)

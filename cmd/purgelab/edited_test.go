@@ -22,7 +22,7 @@ var writers = []struct {
 	command string
 	files   string // all that it writes, in order
 }{
-	{"run --seed 3 --ops 20 --faults power --defect ack-before-sync --out out", "faults.json history.jsonl report.html run.json trace.ndjson workload.jsonl"},
+	{"run --seed 3 --ops 20 --faults power --defect ack-before-sync --out out", "faults.json history.jsonl lost-writes.json report.html run.json trace.ndjson workload.jsonl"},
 	{"sweep --seeds 3..3 --faults power --defect ack-before-sync --out out --junit out/junit.xml", "junit.xml runs.jsonl seed-3/faults.json " +
 		"seed-3/history.jsonl seed-3/lost-writes.json seed-3/report.html seed-3/run.json seed-3/trace.ndjson seed-3/workload.jsonl sweep.json"},
 	{"check h.csv --certificate out/order --html out/page.html --junit out/junit.xml", "junit.xml order page.html"},
@@ -38,7 +38,8 @@ var otherWriters = map[string][]string{
 	"TestEditedFilesOfSlowCommandsStay":   {"teeth --out", "teeth --reasons", "minimize --defects", "minimize --scenario", "trace coverage --out", "matrix --out"},
 	"it holds progress, which it reads":   {"matrix --state"},
 	"TestEditedOutputsOfTLCStay":          {"spec check --keep", "trace validate --keep", "trace behaviours --out"},
-	"its own tests":                       {"vectors run --write-known", "vectors generate --out"},
+	"TestShippedSuitesNeedNoJava":         {"vectors generate --out"},
+	"its own tests":                       {"vectors run --write-known"},
 }
 
 func TestEveryOutputFlagIsListed(t *testing.T) {
@@ -133,7 +134,7 @@ func TestEditedOutputsStay(t *testing.T) {
 func TestEditedOutputsOfTLCStay(t *testing.T) {
 	suite.Nightly(t)
 	for _, command := range []string{
-		"spec check vectors-outcomes --keep out", "trace validate input/trace.ndjson --keep out", "trace behaviours sim-ordered-long --seed 7 --count 1 --out out",
+		"spec check vectors-outcomes --keep out", "trace validate input/trace.ndjson --keep out", "trace behaviours --model sim-ordered-long --seed 7 --count 1 --out out",
 	} {
 		t.Run(command, func(t *testing.T) {
 			t.Chdir(t.TempDir())

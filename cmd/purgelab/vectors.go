@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver/client"
+	"purgelab/traces/vectors/shipped"
 )
 
 // defaultVectors is the directory that "vectors generate" writes and "vectors run" reads.
@@ -28,9 +30,10 @@ func newVectorsGenerateCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "generate",
 		Short: "Write a suite of test vectors",
-		Long: `Let TLC compute test cases from the specification, and write each to a compressed ITF
-file. The suite purge is for a purge that restarts offsets at 0, and delete-records
-for one that moves the start offset. The same specification gives the same files.
+		Long: `Write each test case of the specification to a compressed ITF file. The suite purge is
+for a purge that restarts offsets at 0, and delete-records for one that moves the start
+offset. Both are built in. For a specification that you have edited, TLC computes the
+cases, which needs Java. The same specification gives the same files.
 In the manual, docs/vectors.md is the guide.`,
 		Example: "  purgelab vectors generate --suite purge --out vectors",
 		Args:    cobra.NoArgs,
@@ -53,26 +56,34 @@ In the manual, docs/vectors.md is the guide.`,
 	return cmd
 }
 
-// generateVectors writes a suite, and prints what it covers.
-func generateVectors(cmd *cobra.Command, suite, out string) error {
+// writeSuite writes the shipped suite, unless the specification would generate another.
+func writeSuite(cmd *cobra.Command, suite, out string) (vectors.Written, error) {
 	spec, err := specDir(cmd)
+	if err == nil {
+		err = makeDir("out", out)
+	}
 	if err != nil {
-		return err
+		return vectors.Written{}, err
+	}
+	if shipped.IsOf(os.DirFS(spec), suite) {
+		return shipped.WriteSuite(cmd.Context(), suite, out)
 	}
 	tool, err := locateTLC(cmd)
 	if err != nil {
-		return err
-	}
-	if err := makeDir("out", out); err != nil {
-		return err
+		return vectors.Written{}, err
 	}
 	b := newBar(cmd.ErrOrStderr(), -1, suite)
+	defer b.done()
 	gen := vectors.Generator{Tool: tool, Spec: spec, Progress: b.of}
 	if b.b == nil && !jsonWanted(cmd) {
 		gen.Progress = printQuarters(cmd.ErrOrStderr(), suite)
 	}
-	w, err := gen.WriteSuite(cmd.Context(), suite, out)
-	b.done()
+	return gen.WriteSuite(cmd.Context(), suite, out)
+}
+
+// generateVectors writes a suite, and prints what it covers.
+func generateVectors(cmd *cobra.Command, suite, out string) error {
+	w, err := writeSuite(cmd, suite, out)
 	switch {
 	case errors.Is(err, vectors.ErrNoModule):
 		return usageError("%w", err)

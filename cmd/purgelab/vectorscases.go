@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"purgelab/traces/vectors/driver"
 	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/play"
+	"purgelab/traces/vectors/shipped"
 )
 
 // This file chooses the cases of "purgelab vectors run".
@@ -21,10 +23,7 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 	if len(f.cases) > 0 && len(paths) == 0 && !slices.ContainsFunc(f.cases, func(name string) bool { return !slices.Contains(written, name) }) {
 		return nil, nil
 	}
-	if len(paths) == 0 {
-		paths = []string{defaultVectors}
-	}
-	files, err := driver.Files(paths)
+	files, place, err := f.allFiles(paths)
 	if err != nil {
 		return nil, usageError("%w; 'purgelab vectors generate' writes the cases", err)
 	}
@@ -34,12 +33,29 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 	}
 	for _, name := range f.cases {
 		if !slices.Contains(names, name) && !slices.Contains(written, name) {
-			return nil, usageError("--case %q: there is no such case in %s%s", name, strings.Join(paths, ", "), caseHint(name, names, written))
+			return nil, usageError("--case %q: there is no such case in %s%s", name, place, caseHint(name, names, written))
 		}
 	}
 	return slices.DeleteFunc(files, func(file string) bool {
 		return len(f.cases) > 0 && !slices.Contains(f.cases, driver.CaseName(file))
 	}), nil
+}
+
+// allFiles returns the files that the paths name, and describes their place. Without paths, those are the files in
+// defaultVectors if that directory exists, and otherwise the shipped ones.
+func (f *vectorsRun) allFiles(paths []string) (files []string, place string, err error) {
+	if info, absent := os.Stat(defaultVectors); len(paths) == 0 && (absent != nil || !info.IsDir()) {
+		for _, suite := range client.Suites {
+			files = append(files, shipped.Files(suite)...)
+		}
+		f.read = driver.LoadShipped
+		return files, "the built-in suites", nil
+	}
+	if len(paths) == 0 {
+		paths = []string{defaultVectors}
+	}
+	files, err = driver.Files(paths)
+	return files, strings.Join(paths, ", "), err
 }
 
 // load returns the cases to run, by suite.
@@ -52,7 +68,7 @@ func (f *vectorsRun) load(files []string, declared client.Declaration) ([][]play
 		names = []string{f.suite.value}
 	}
 	hasSuite := false
-	all, err := driver.Load(files, func(c *vectors.Case) bool {
+	all, err := f.read(files, func(c *vectors.Case) bool {
 		hasSuite = hasSuite || slices.Contains(names, c.Suite)
 		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick && !f.smoke)
 	})

@@ -46,15 +46,19 @@ type vectorsRun struct {
 	jobs, segmentMiB  int
 	timeout           time.Duration
 	junit             junitFlag
+
+	// read loads the cases in the files that the method files has chosen.
+	read func(files []string, wanted func(*vectors.Case) bool) ([]play.Case, error)
 }
 
 func newVectorsRunCmd() *cobra.Command {
-	f := vectorsRun{suite: newChoice("", client.Suites...)}
+	f := vectorsRun{suite: newChoice("", client.Suites...), read: driver.Load}
 	cmd := &cobra.Command{
 		Use:   "run [DIR | FILE]... -- ADAPTER [ARGUMENT]...",
 		Short: "Run test vectors on a log, and print the guarantees that it keeps",
-		Long: `Run the cases in the given directories or files, by default in "` + defaultVectors + `", on the log
-behind the program ADAPTER. Each case is repeated with a crash, a power loss and an
+		Long: `Run the cases in the given directories or files on the log behind the program ADAPTER.
+The default is the directory "` + defaultVectors + `" if it exists, and otherwise the built-in
+suites. Each case is repeated with a crash, a power loss and an
 I/O error at each storage call, the most different calls first. Each new failure is
 printed when it is found. The result is a table of guarantees, and the shortest case
 for each cause of failure. An interrupt prints the result so far. In the manual,

@@ -108,12 +108,14 @@ func orEmpty[T any](list []T) []T {
 }
 
 // WriteCompressed writes the case as Write does, compressed with gzip.
-func (c *Case) WriteCompressed(w io.Writer) error {
+func (c *Case) WriteCompressed(w io.Writer) error { return writeCompressed(w, c.Write) }
+
+func writeCompressed(w io.Writer, write func(io.Writer) error) error {
 	compressor, err := gzip.NewWriterLevel(w, gzip.BestCompression)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.Write(compressor), compressor.Close())
+	return errors.Join(write(compressor), compressor.Close())
 }
 
 // ReadFile reads a case of either version from a file, which may be compressed. If wanted is not
@@ -124,14 +126,15 @@ func ReadFile(name string, wanted func(*Case) bool) (*Case, error) {
 		return nil, err
 	}
 	defer f.Close()
-	c, err := read(f, wanted)
+	c, err := Read(f, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return c, nil
 }
 
-func read(file io.Reader, wanted func(*Case) bool) (*Case, error) {
+// Read is ReadFile for a stream.
+func Read(file io.Reader, wanted func(*Case) bool) (*Case, error) {
 	decompressed, err := compressed.NewReader(file)
 	if err != nil {
 		return nil, err

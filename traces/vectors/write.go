@@ -1,10 +1,10 @@
 package vectors
 
 import (
+	"bytes"
 	"compress/gzip"
 	"context"
 	"io"
-	"os"
 	"path/filepath"
 
 	"purgelab/internal/output"
@@ -35,26 +35,39 @@ func (g Generator) WriteSuite(ctx context.Context, name, dir string) (Written, e
 	if err != nil {
 		return Written{}, err
 	}
-	const suffix = ".gz"
-	out := Written{
-		Files: filepath.Join(dir, name+"-*"+Extension+suffix), Cases: len(suite.Cases),
-		Situations: suite.Situations, Pairs: suite.Pairs, Endings: suite.Endings,
-	}
+	out := suite.Summary()
 	for i, c := range suite.Cases {
-		file := filepath.Join(dir, FileName(name, i)+suffix)
-		if err := output.Write(file, caseKind, c.WriteCompressed); err != nil {
+		var text bytes.Buffer
+		if err := c.Write(&text); err != nil {
 			return out, err
 		}
-		info, err := os.Stat(file)
-		if err != nil {
+		if err := out.WriteCase(dir, name, FileName(name, i), text.Bytes()); err != nil {
 			return out, err
 		}
-		out.Bytes += info.Size()
+	}
+	return out, nil
+}
+
+// Summary describes the suite before any of its files is written.
+func (s *Suite) Summary() Written {
+	out := Written{Cases: len(s.Cases), Situations: s.Situations, Pairs: s.Pairs, Endings: s.Endings}
+	for _, c := range s.Cases {
 		if c.Quick {
 			out.Quick++
 		}
 		out.Steps += len(c.Steps) - 1
 		out.Longest = max(out.Longest, len(c.Steps)-1)
 	}
-	return out, nil
+	return out
+}
+
+// WriteCase compresses the text of one case of a suite into dir, and adds it to Files and Bytes. name is a result of FileName.
+func (w *Written) WriteCase(dir, suite, name string, text []byte) error {
+	const suffix = ".gz"
+	var compressed bytes.Buffer
+	if err := writeCompressed(&compressed, output.Bytes(text)); err != nil {
+		return err
+	}
+	w.Files, w.Bytes = filepath.Join(dir, suite+"-*"+Extension+suffix), w.Bytes+int64(compressed.Len())
+	return output.Write(filepath.Join(dir, name+suffix), caseKind, output.Bytes(compressed.Bytes()))
 }

@@ -3,6 +3,7 @@ package driver
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,7 +11,9 @@ import (
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/play"
+	"purgelab/traces/vectors/shipped"
 )
 
 // Files returns the files that the paths name. A directory stands for the cases in it.
@@ -53,6 +56,38 @@ func CaseName(file string) string {
 	return name
 }
 
+// LoadShipped is Load for files that shipped.Files names.
+func LoadShipped(files []string, wanted func(*vectors.Case) bool) (cases []play.Case, _ error) {
+	for _, suite := range client.Suites {
+		wants := func(quick bool) bool {
+			return wanted(&vectors.Case{Suite: suite, Version: adapter.Version, Quick: quick})
+		}
+		chosen := slices.DeleteFunc(shipped.Files(suite), func(file string) bool { return !slices.Contains(files, file) })
+		if len(chosen) == 0 || !wants(true) && !wants(false) {
+			continue
+		}
+		err := shipped.Each(suite, !wants(false), func(file string, text io.Reader) error {
+			if !slices.Contains(chosen, file) {
+				return nil
+			}
+			c, err := vectors.Read(text, wanted)
+			if err == nil && c.Steps != nil {
+				cases = append(cases, play.Case{Name: CaseName(file), Case: c})
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return sortedByName(cases), nil
+}
+
+func sortedByName(cases []play.Case) []play.Case {
+	slices.SortFunc(cases, func(a, b play.Case) int { return cmp.Compare(a.Name, b.Name) })
+	return cases
+}
+
 // Load reads the wanted cases in some files, and sorts them by name. The function wanted sees each case
 // before its steps are read.
 func Load(files []string, wanted func(*vectors.Case) bool) ([]play.Case, error) {
@@ -77,6 +112,5 @@ func Load(files []string, wanted func(*vectors.Case) bool) ([]play.Case, error) 
 		named[name] = file
 		cases = append(cases, play.Case{Name: name, Case: c})
 	}
-	slices.SortFunc(cases, func(a, b play.Case) int { return cmp.Compare(a.Name, b.Name) })
-	return cases, nil
+	return sortedByName(cases), nil
 }

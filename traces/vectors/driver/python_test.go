@@ -22,10 +22,9 @@ func TestPythonReadsSameValues(t *testing.T) {
 	if suite.Exhaustive() {
 		pattern = "*"
 	}
-	generated(t, vectors.PurgeSuite)
 	var files []string
 	for _, glob := range []string{
-		filepath.Join(cacheDir(), pattern+vectors.Extension+".gz"),
+		filepath.Join(writtenSuites(t), pattern+vectors.Extension+".gz"),
 		"../testdata/delete-records-2.itf.json.gz",
 		"../testdata/released/*",
 	} {

@@ -39,9 +39,9 @@ func tableRows(t *testing.T, report string) [][]string {
 
 func TestRustExample(t *testing.T) {
 	suite.E2E(t, "rust")
-	generated(t, vectors.PurgeSuite)
+	suites := writtenSuites(t)
 	target := suite.ToolPath("rust-example")
-	t.Setenv("PURGELAB_VECTORS", cacheDir())
+	t.Setenv("PURGELAB_VECTORS", suites)
 	t.Setenv("CARGO_TARGET_DIR", target)
 	if suite.Exhaustive() {
 		t.Setenv("PURGELAB_ALL_CASES", "1")
@@ -88,7 +88,7 @@ func TestRustExample(t *testing.T) {
 			dir := t.TempDir()
 			for _, c := range cases {
 				file := c.Name + vectors.Extension + ".gz"
-				require.NoError(t, os.Symlink(filepath.Join(cacheDir(), file), filepath.Join(dir, file)))
+				require.NoError(t, os.Symlink(filepath.Join(suites, file), filepath.Join(dir, file)))
 			}
 			var options play.Options
 			command := []string{filepath.Join(target, "debug", "adapter")}

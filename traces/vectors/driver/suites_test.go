@@ -3,10 +3,6 @@ package driver_test
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -17,20 +13,13 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/internal/suite"
 	"purgelab/traces/replay"
-	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver"
 	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/explain"
 	"purgelab/traces/vectors/driver/play"
+	"purgelab/traces/vectors/shipped"
 )
-
-// wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
-// failure, copy the cases of testdata/cases and testdata/more again, and update the figures in docs/vectors.md.
-const wantDigest = "81695206832dc2e0"
-
-// cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
-func cacheDir() string { return suite.ToolPath("vectors-2") }
 
 func load(t *testing.T, paths ...string) []play.Case {
 	files, err := driver.Files(paths)
@@ -46,59 +35,27 @@ func textOf(t *testing.T, c play.Case) string {
 	return text.String()
 }
 
-func digest(t *testing.T, cases []play.Case) string {
-	hash := sha256.New()
-	for _, c := range cases {
-		require.NoError(t, c.Write(hash))
-	}
-	return fmt.Sprintf("%x", hash.Sum(nil)[:8])
-}
-
-// bothSuites holds the cases of the cache once a test has read them.
-var bothSuites []play.Case
-
-// generate writes both suites into the cache. If deleteRecords is not empty, it is a directory that already has that suite.
-func generate(t *testing.T, deleteRecords string) {
-	tool, err := tlc.Find(t.Context(), suite.ToolPath(), os.Stderr)
-	require.NoError(t, err)
-	require.NoError(t, os.RemoveAll(cacheDir()))
-	require.NoError(t, os.MkdirAll(cacheDir(), 0o777))
-	for _, name := range client.Suites {
-		if name == vectors.DeleteRecordsSuite && deleteRecords != "" {
-			err = os.CopyFS(cacheDir(), os.DirFS(deleteRecords))
-		} else {
-			gen := vectors.Generator{Tool: tool, Spec: "../../../spec"}
-			_, err = gen.WriteSuite(t.Context(), name, cacheDir())
-		}
-		require.NoError(t, err)
-		require.Less(t, cachedBytes(t, name), int64(3<<20), "a suite must stay small enough to commit")
-	}
-	bothSuites = load(t, cacheDir())
-	require.Equal(t, wantDigest, digest(t, bothSuites))
-}
-
-func cachedBytes(t *testing.T, suite string) (total int64) {
-	files, err := filepath.Glob(filepath.Join(cacheDir(), suite+"-*"))
-	require.NoError(t, err)
-	for _, file := range files {
-		info, err := os.Stat(file)
-		require.NoError(t, err)
-		total += info.Size()
-	}
-	return total
-}
+// shippedCases holds the suites that a test has read.
+var shippedCases = map[string][]play.Case{}
 
 // generated returns all cases of a suite.
 func generated(t *testing.T, name string) []play.Case {
-	if bothSuites == nil {
-		if files, err := driver.Files([]string{cacheDir()}); err == nil {
-			bothSuites, _ = driver.Load(files, func(*vectors.Case) bool { return true })
-		}
-		if digest(t, bothSuites) != wantDigest {
-			generate(t, "")
-		}
+	if shippedCases[name] == nil {
+		cases, err := driver.LoadShipped(shipped.Files(name), func(*vectors.Case) bool { return true })
+		require.NoError(t, err)
+		shippedCases[name] = cases
 	}
-	return only(name, bothSuites)
+	return slices.Clone(shippedCases[name])
+}
+
+// writtenSuites returns a new directory with the files of both suites.
+func writtenSuites(t *testing.T) string {
+	dir := t.TempDir()
+	for _, name := range client.Suites {
+		_, err := shipped.WriteSuite(t.Context(), name, dir)
+		require.NoError(t, err)
+	}
+	return dir
 }
 
 func only(name string, cases []play.Case) []play.Case {
@@ -167,19 +124,14 @@ func ownReplica(t *testing.T, variants replica.Variants, bug string) client.Func
 
 func TestGeneratedSuites(t *testing.T) {
 	suite.Integration(t)
-	// TLC takes a minute for the suite that the guide generates, so the other tests use the same files.
-	reader := t.TempDir()
-	t.Run("the guide works", func(t *testing.T) { followGuide(t, reader) })
-	written := filepath.Join(reader, "vectors")
-	if _, err := os.Stat(written); err != nil { // the flag -run has left out the guide
-		written = ""
-	}
-	generate(t, written)
+	t.Run("the guide works", func(t *testing.T) { followGuide(t, t.TempDir()) })
+	bothSuites := slices.Concat(generated(t, vectors.PurgeSuite), generated(t, vectors.DeleteRecordsSuite))
 
+	// After changing the suites on purpose, copy these cases again, and update the figures in docs/vectors.md.
 	t.Run("stored cases are current", func(t *testing.T) {
 		for _, stored := range load(t, storedCases, moreCases) {
-			fresh := load(t, filepath.Join(cacheDir(), stored.Name+vectors.Extension+".gz"))
-			require.Equal(t, textOf(t, fresh[0]), textOf(t, stored))
+			fresh := bothSuites[slices.IndexFunc(bothSuites, func(c play.Case) bool { return c.Name == stored.Name })]
+			require.Equal(t, textOf(t, fresh), textOf(t, stored))
 		}
 	})
 	t.Run("every outcome leads back", func(t *testing.T) {
