@@ -141,7 +141,7 @@ func readHeader(in *strictjson.Lines, h *Header) error {
 	case err == nil && is.Format == behaviourFormat:
 		return fmt.Errorf("format %q: this file holds behaviours of the specification, not a trace; use 'purgelab trace replay'", is.Format)
 	case err == nil && is.Format == "":
-		return errors.New("no header; " + headerHelp)
+		return errors.New("no header; " + headerHelp + "; a trace of your own specification needs --module FILE.tla instead")
 	case err == nil && is.Format != Format:
 		return fmt.Errorf("format %q: must be %q", is.Format, Format)
 	}

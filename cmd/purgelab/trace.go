@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"runtime"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
-	"purgelab/traces/tlc"
 )
 
 // newTraceCmd is "purgelab trace": the commands that tie the implementation to the
@@ -107,6 +105,7 @@ func generateTrace(cmd *cobra.Command, s run.Settings, dir string) (*run.Result,
 
 func newTraceValidateCmd() *cobra.Command {
 	o := traces.Options{Jobs: runtime.NumCPU()}
+	var own moduleFlags
 	cmd := &cobra.Command{
 		Use:   "validate (FILE | DIR)...",
 		Short: "Check with TLC that the specification accepts traces",
@@ -122,10 +121,29 @@ recognized by their content and may be compressed. Other files are named as skip
 For a rejected trace, the output shows the first line that the specification does not
 allow, the state before it, and the actions that were enabled there.
 
+With --module, the traces follow a specification of your own, and have no header.
+Each line names an action of the configuration's next-state relation, and may give
+its arguments and any part of the state afterwards:
+
+  {"action":"Probe","args":{"g":1,"o":2},"state":{"call":{"1":{"pc":"read"}}}}
+
+What a line leaves out is inferred, and so are the steps of the --silent actions. The
+configuration's invariants are checked, and its constraints are ignored. Raise a
+constant that only bounds the model with --set. A rejection shows the conjunct that is
+false, with its values. A pass lists the actions that never occurred and the variables
+that were never compared. In the manual, docs/own-traces.md has the rules.
+
 Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file.`,
-		Example: "  purgelab trace validate out/seven/trace.ndjson",
-		Args:    someOf("FILE"),
+		Example: `  purgelab trace validate out/seven/trace.ndjson
+  purgelab trace validate --module Gateway.tla --set MaxEnd=1000000 --silent Land run.ndjson`,
+		Args: someOf("FILE"),
 		RunE: func(cmd *cobra.Command, files []string) error {
+			if err := own.checkUsage(cmd); err != nil {
+				return err
+			}
+			if own.given() {
+				return own.validate(cmd, files, o)
+			}
 			list, err := readTraces(cmd, files)
 			if err != nil {
 				return err
@@ -159,6 +177,7 @@ Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file
 	f.DurationVar(&o.Timeout, "timeout", traces.Limit, "time limit per TLC process, after which the verdict is undecided")
 	f.StringVar(&o.Keep, "keep", "", "keep the generated modules and TLC's output in this `directory`")
 	addSpecFlag(cmd)
+	own.add(cmd)
 	return cmd
 }
 
@@ -177,68 +196,4 @@ func findFiles(cmd *cobra.Command, paths []string, wanted ...tracefiles.Kind) ([
 		fmt.Fprintf(cmd.ErrOrStderr(), "skipped %s of another kind: %s\n", plural(len(skipped), "file"), names)
 	}
 	return files, nil
-}
-
-// printReports prints the verdict of each trace and returns the exit code of
-// the worst.
-func printReports(cmd *cobra.Command, reports []traces.Report, tool tlc.Tool, took time.Duration) error {
-	w := cmd.OutOrStdout()
-	code, events, steps, judged := exitPass, 0, 0, 0
-	for _, r := range reports {
-		events, steps, judged = events+r.Events, steps+r.Steps, judged+r.Judged
-		switch r.Verdict {
-		case tlc.Fail:
-			code = worse(code, exitViolated)
-		case tlc.Undecided:
-			code = worse(code, exitUndecided)
-		}
-		var err error
-		if jsonWanted(cmd) {
-			err = writeJSON(w, r)
-		} else {
-			err = printReport(w, r)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if !jsonWanted(cmd) {
-		what := fmt.Sprintf("%s, %s", plural(len(reports), "trace"), plural(events, "event"))
-		if judged < steps {
-			fmt.Fprintf(w, "\n%s: %d of %s validated in %.1f s, by %s\n", what, judged, plural(steps, "step"), took.Seconds(), tool)
-		} else {
-			fmt.Fprintf(w, "\n%s (%s) validated in %.1f s, %.0f events/s, by %s\n", what, plural(steps, "step"), took.Seconds(), float64(events)/took.Seconds(), tool)
-		}
-	}
-	return exitWith(code)
-}
-
-func printReport(w io.Writer, r traces.Report) error {
-	words := map[tlc.Verdict]string{tlc.Pass: "accepted", tlc.Fail: "rejected", tlc.Undecided: "undecided"}
-	if _, err := fmt.Fprintf(w, "%s: %s: %s, %s\n", r.Trace, words[r.Verdict], plural(r.Events, "event"), plural(r.Pieces, "piece")); err != nil {
-		return err
-	}
-	if r.Reason != "" {
-		fmt.Fprintf(w, "  %s\n", r.Reason)
-	}
-	if r.Verdict == tlc.Pass {
-		fmt.Fprintf(w, "  %s\n", r.Replies)
-	}
-	if r.Verdict == tlc.Pass && len(r.Unchecked) > 0 {
-		fmt.Fprintf(w, "  not checked before version %d: %s\n", traces.RequestVersion, strings.Join(r.Unchecked, ", "))
-	}
-	if r.Verdict == tlc.Pass && len(r.Unrecorded) > 0 {
-		fmt.Fprintf(w, "  not checked: the fsyncs and steps of the unrecorded replicas %v\n", r.Unrecorded)
-	}
-	for i, x := range r.Rejections {
-		// Later rejections usually follow from the first, so they are only summarized.
-		text := x.Explain(r.Trace)
-		if i > 0 {
-			text = fmt.Sprintf("  also rejected at line %d, %s: %s\n", x.Line, x.Piece, x.Reason)
-		}
-		if _, err := io.WriteString(w, text); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -90,15 +90,20 @@ func modelCoverage(cmd *cobra.Command, dir string) ([]models.Took, error) {
 	return took, nil
 }
 
-// readTraces reads trace files. A malformed one is a usage error that names the line.
+// readTraces reads traces of the built-in designs.
 func readTraces(cmd *cobra.Command, paths []string) ([]*traces.Trace, error) {
+	return readEach(cmd, paths, tracefiles.ReadTrace)
+}
+
+// readEach reads trace files. A malformed one is a usage error that names the line.
+func readEach[T any](cmd *cobra.Command, paths []string, read func(string) (T, error)) ([]T, error) {
 	files, err := findFiles(cmd, paths, tracefiles.Trace)
 	if err != nil {
 		return nil, err
 	}
-	var list []*traces.Trace
+	var list []T
 	for _, name := range files {
-		t, err := tracefiles.ReadTrace(name)
+		t, err := read(name)
 		if err != nil {
 			return nil, &exitError{exitUsage, err}
 		}

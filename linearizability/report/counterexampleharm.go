@@ -41,9 +41,9 @@ func harmDetails(h *models.Harm) (list []Detail) {
 		}
 	}
 	add("Never", h.Never)
-	if total := len(h.Parts) + h.Others; total > 1 && h.Others == 0 {
+	if total := len(h.Parts) + h.Others; total > 1 && h.Others == 0 && !h.Together {
 		add("Options", fmt.Sprintf("it allows %d alternatives, which all fail", total))
-	} else if total > 1 {
+	} else if total > 1 && !h.Together {
 		add("Options", fmt.Sprintf("it allows %d alternatives, which all fail; the closest:", total))
 	}
 	for i, p := range h.Parts {

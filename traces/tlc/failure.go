@@ -17,6 +17,8 @@ type Failure struct {
 	Others     int
 	// OnlyGuards says that the step has the effect of the closest actions, so that Conditions holds their false guards.
 	OnlyGuards bool
+	// Together says that Conditions are no alternatives, but the differences between one step and its event.
+	Together bool
 	// Problem says why there is no explanation. The other fields are then empty.
 	Problem string
 }
@@ -47,7 +49,19 @@ type Condition struct {
 	Outside *Outside
 	// Extra is set for \subseteq: the elements that the right side lacks.
 	Extra []string
+	// Mismatch is set if the expression disagrees with a value in a trace.
+	Mismatch *Mismatch
 }
+
+// Mismatch is a component of a logged value, such as call[1].pc, that differs from the specification's. Logged is JSON, and
+// Allowed is TLA+. Their meaning depends on the kind:
+//
+//	value    Logged does not match Allowed
+//	member   Logged matches no element of the set Allowed
+//	key      the record or function Allowed lacks the key Logged
+//	extra    the set or function Allowed lacks the element or pair Logged
+//	missing  the array Logged lacks the element or pair Allowed
+type Mismatch struct{ Kind, Path, Logged, Allowed string }
 
 // Term is an expression with its value, as TLC prints it.
 type Term struct {

@@ -52,6 +52,8 @@ const (
 	msgFailure            = 9001 // from the launcher: a Failure as JSON
 	msgStepNames          = 9002 // from the launcher: the actions of the steps after the first, as JSON
 	msgRevisedTrace       = 9003 // from the launcher: a revisedTrace as JSON
+	msgTraceResult        = 9004 // from the launcher: a TraceResult as JSON
+	msgTraceProgress      = 9005 // from the launcher: the number of matched events
 	messageFrame          = "@!@!@"
 	frameStart, frameEnd  = messageFrame + "STARTMSG ", messageFrame + "ENDMSG "
 	maxLine               = 64 << 20
@@ -131,6 +133,8 @@ type reader struct {
 	finished  bool
 	badState  error
 	closing   string // TLC's name for the action that closes a loop
+
+	validation *Validation
 }
 
 func (r *reader) message(m Message) {
@@ -173,6 +177,10 @@ func (r *reader) message(m Message) {
 		r.badState = cmp.Or(r.badState, r.reviseTrace(m.Text))
 	case msgStepNames:
 		nameSteps(res.Trace, m.Text)
+	case msgTraceResult:
+		r.traceResult(m.Text)
+	case msgTraceProgress:
+		r.traceProgress(int(number(m.Text)))
 	case msgCoverageStart:
 		// TLC prints coverage periodically; only the last block counts.
 		res.Coverage, res.Expressions = nil, nil
@@ -268,7 +276,7 @@ func (r *reader) initialState(m Message) {
 		r.badState = err
 		return
 	}
-	r.result.Trace = append(r.result.Trace, Step{Number: 1, Action: "Initial predicate", State: state})
+	r.result.Trace = append(r.result.Trace, Step{Number: 1, Action: InitialStep, State: state})
 }
 
 // parseState reads "/\ x = 1" lines; a value may run over several lines. A

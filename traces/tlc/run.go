@@ -50,6 +50,10 @@ type Options struct {
 	// and NameSteps, and has no effect on a specification that records its actions in a variable "last".
 	Shorten bool
 
+	// Validation, if set, replaces the check of the model. Result.Traces then has its results, and the verdict says
+	// only whether there is one for each trace.
+	Validation *Validation
+
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of
 	// Result.Output.
 	Line func(string)
@@ -142,7 +146,7 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 		return nil, fmt.Errorf("tlc: start %s: %w", tool.Java, err)
 	}
 	res := &Result{Workers: max(o.Workers, 1)}
-	rd := &reader{result: res, printed: o.Line, progress: o.Progress, most: o.Most, stop: stop, several: o.Workers > 1}
+	rd := &reader{result: res, printed: o.Line, progress: o.Progress, most: o.Most, stop: stop, several: o.Workers > 1, validation: o.Validation}
 	readErr := readMessages(io.TeeReader(running, keep), rd.message, rd.line)
 	code, waitErr := running.wait(len(res.Errors) == 0)
 	res.Seconds = time.Since(start).Seconds()
@@ -158,6 +162,9 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	res.Code = code
 	if cause := context.Cause(ctx); errors.Is(cause, errThreadDied) {
 		res.Errors = append(res.Errors, cause.Error())
+	} else if cause != nil && o.Validation != nil {
+		res.Reason = fmt.Sprintf("no verdict after %.0f s: %v", res.Seconds, cause)
+		return res, nil
 	} else if cause != nil {
 		res.Reason = fmt.Sprintf("no verdict after %.0f s: %v (%d distinct states so far)", res.Seconds, context.Cause(ctx), res.Distinct)
 		return res, nil
@@ -190,7 +197,7 @@ func (e *errorOutput) Write(p []byte) (int, error) {
 
 // arguments returns TLC's own arguments. TLC keeps its states in the directory meta.
 func (o Options) arguments(meta string) []string {
-	args := []string{"-tool", "-workers", strconv.Itoa(max(o.Workers, 1)), "-metadir", meta, "-fp", "0"}
+	args := append(o.Validation.arguments(), "-tool", "-workers", strconv.Itoa(max(o.Workers, 1)), "-metadir", meta, "-fp", "0")
 	if o.Short {
 		args = append(args, "-fpbits", "0") // one fingerprint set instead of two
 	}

@@ -32,7 +32,7 @@ func Table(steps []Step) string {
 		if len(changes) == 0 {
 			changes = []string{stillText(s)}
 		}
-		action := actionText(steps, i)
+		action := ActionText(steps, i)
 		wide = max(wide, min(utf8.RuneCountInString(action), 60))
 		for j, c := range changes {
 			if j == 0 {
@@ -94,11 +94,11 @@ func stillText(s Step) string {
 	return "(nothing)"
 }
 
-// actionText returns the name of the action of step i of a counterexample. It appends the action's
+// ActionText returns the name of the action of step i of a counterexample. It appends the action's
 // parameters if the step wrote them, as a record, to the TLA+ variable "last".
-func actionText(steps []Step, i int) string {
+func ActionText(steps []Step, i int) string {
 	s := steps[i]
-	if s.Action == "Initial predicate" {
+	if s.Action == InitialStep {
 		return "(start)"
 	}
 	if len(s.Arguments) > 0 {

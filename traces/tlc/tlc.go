@@ -6,8 +6,8 @@
 // person can read it.
 //
 // The Java classes in the directory launcher start TLC. They keep it from listening on a
-// port, have it evaluate the parts of a violated formula (Failure), and let several runs
-// share a JVM (Tool.Shared).
+// port, have it evaluate the parts of a violated formula (Failure), search for the
+// behaviours that match a trace (Validation), and let several runs share a JVM (Tool.Shared).
 //
 // Verdicts come from the messages that TLC frames when it is started with
 // -tool, never from the exit code alone:
@@ -102,7 +102,12 @@ type Result struct {
 	Failure     *Failure          // why the counterexample violates a formula of Options.Explain
 
 	ShortenedFrom int // the length of Trace before Options.Shorten reduced it, or 0
+
+	Traces []TraceResult // of Options.Validation, for as many traces as it has finished
 }
+
+// InitialStep is the action of a step that only gives an initial state.
+const InitialStep = "Initial predicate"
 
 // Step is one state of a counterexample with the action that led to it.
 type Step struct {

@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
+	"purgelab/traces/userspec"
 	"purgelab/traces/vectors"
 )
 
@@ -104,13 +105,18 @@ func Find(paths []string, wanted ...Kind) (files, skipped []string, err error) {
 }
 
 // ReadTrace reads a trace from a file, which may be compressed.
-func ReadTrace(file string) (*traces.Trace, error) {
+func ReadTrace(file string) (*traces.Trace, error) { return read(file, traces.Read) }
+
+// ReadEvents is like ReadTrace, for a trace of any module.
+func ReadEvents(file string) (*userspec.Trace, error) { return read(file, userspec.Read) }
+
+func read[T any](file string, parse func(io.Reader, string) (*T, error)) (*T, error) {
 	f, err := open(file)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	trace, err := traces.Read(f, file)
+	trace, err := parse(f, file)
 	if err != nil && isHistory(file) {
 		return nil, &traces.LineError{File: file, Line: 1, Err: errors.New("this is a client history, not a trace: check it with 'purgelab check'")}
 	}

@@ -64,6 +64,9 @@ record Condition(Evaluator evaluator, SemanticNode node, Scope scope, boolean wa
     /** Returns the arguments of the innermost definition. */
     private List<Object> parameters() {
         List<Object> list = new ArrayList<>();
+        if (scope.path().isEmpty()) {
+            return list;
+        }
         OpDefNode definition = scope.path().get(scope.path().size() - 1);
         for (FormalParamNode name : definition.getParams()) {
             Object argument = scope.context().lookup(name);
@@ -138,11 +141,14 @@ record Condition(Evaluator evaluator, SemanticNode node, Scope scope, boolean wa
 
     private static String text(Value value) {
         value.deepNormalize();
-        String text = value.toString();
+        return shortened(value.toString());
+    }
+
+    static String shortened(String text) {
         return text.length() <= MAX_LENGTH ? text : text.substring(0, MAX_LENGTH) + "...";
     }
 
-    private static Map<String, Object> span(SemanticNode e) {
+    static Map<String, Object> span(SemanticNode e) {
         Location at = e.getLocation();
         return Map.of("Module", at.source(),
                 "From", Map.of("Line", at.beginLine(), "Column", at.beginColumn()),

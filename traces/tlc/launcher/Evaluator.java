@@ -7,7 +7,6 @@ import tla2sany.semantic.LevelConstants;
 import tla2sany.semantic.LevelNode;
 import tla2sany.semantic.OpApplNode;
 import tla2sany.semantic.SemanticNode;
-import tla2sany.semantic.Subst;
 import tla2sany.semantic.SubstInNode;
 import tlc2.TLCGlobals;
 import tlc2.tool.EvalControl;
@@ -85,11 +84,7 @@ final class Evaluator {
 
     /** Returns the scope of the body of an instance's operator. */
     Scope substitute(SubstInNode instance, Scope s) {
-        Context inner = s.context();
-        for (Subst subst : instance.getSubsts()) {
-            inner = inner.cons(subst.getOp(), tool.getVal(subst.getExpr(), s.context(), false));
-        }
-        return s.with(inner);
+        return s.with(Nodes.substitute(tool, instance, s.context()));
     }
 
     private TLCState current(Scope s) {

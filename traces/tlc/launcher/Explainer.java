@@ -49,7 +49,8 @@ final class Explainer {
         return check(definition.getBody(), scope, true);
     }
 
-    private Finding check(SemanticNode node, Scope s, boolean want) {
+    /** Checks that a formula has the wanted truth value. */
+    Finding check(SemanticNode node, Scope s, boolean want) {
         if (node instanceof LetInNode let) {
             return check(let.getBody(), s, want);
         } else if (node instanceof LabelNode label) {

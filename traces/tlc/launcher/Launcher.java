@@ -7,8 +7,8 @@ import java.rmi.server.RMISocketFactory;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Runs TLC once, with TLC's own arguments, and without a listening socket. It needs nothing of TLC but
- * its main method, so it works with any build.
+ * Runs TLC once, with TLC's own arguments, and without a listening socket. To check a model, it needs nothing of
+ * TLC but its main method, so it works with any build.
  */
 public final class Launcher {
     /** The system property that holds the request for Counterexample.explain. */
@@ -17,6 +17,9 @@ public final class Launcher {
     public static void main(String[] args) throws Exception {
         disableNetwork();
         Repairs.apply();
+        if (TraceValidation.isRequested(args)) {
+            System.exit(TraceValidation.run(args));
+        }
         String formulas = System.getProperty(EXPLAIN, "");
         if (!formulas.isEmpty()) {
             explainAtExit(formulas);

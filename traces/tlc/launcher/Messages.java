@@ -8,6 +8,8 @@ final class Messages {
     private static final int FAILURE = 9001;
     private static final int STEP_NAMES = 9002;
     private static final int REVISED_TRACE = 9003;
+    private static final int TRACE_RESULT = 9004;
+    private static final int TRACE_PROGRESS = 9005;
 
     static void unexplained(String why) {
         failure(Map.of("Problem", why));
@@ -25,6 +27,14 @@ final class Messages {
     static void revisedTrace(Behaviour behaviour, int kept) {
         List<String> states = behaviour.states().stream().skip(kept).map(Object::toString).toList();
         print(REVISED_TRACE, Map.of("Kept", kept, "States", states, "Back", behaviour.cycles() ? behaviour.loopStart() + 1 : 0));
+    }
+
+    static void traceResult(Map<String, ?> result) {
+        print(TRACE_RESULT, result);
+    }
+
+    static void traceProgress(int events) {
+        print(TRACE_PROGRESS, events);
     }
 
     private static void print(int number, Object value) {

@@ -78,6 +78,9 @@ public final class Session {
     }
 
     private static int check(String formulas, String[] arguments) throws ReflectiveOperationException {
+        if (TraceValidation.isRequested(arguments)) {
+            return TraceValidation.run(arguments);
+        }
         Counterexample counterexample = Counterexample.record();
         TLC tlc = new TLC();
         if (!tlc.handleParameters(arguments)) {

@@ -136,14 +136,6 @@ final class StepNames {
         return null;
     }
 
-    private static boolean isDisjunction(SemanticNode node) {
-        return opcode(node) == OPCODE_dl || opcode(node) == OPCODE_lor;
-    }
-
-    private static boolean isConjunction(SemanticNode node) {
-        return opcode(node) == OPCODE_cl || opcode(node) == OPCODE_land;
-    }
-
     private Map<String, Object> describe(OpApplNode call, OpDefNode definition, Scope s) {
         List<Object> arguments = new ArrayList<>();
         for (int i = 0; i < call.getArgs().length; i++) {

@@ -27,6 +27,9 @@ type Harm struct {
 	// Hint names a cause of the violation that may lie in the model, and not in the design.
 	Hint string `json:"hint,omitempty"`
 
+	// Together says that Parts are no alternatives: they are values of a trace that all disagree with one step.
+	Together bool `json:"together,omitempty"`
+
 	worded bool // the specification has words for an operand of Parts
 }
 
@@ -55,18 +58,23 @@ func harmOf(dirs []string, res *tlc.Result) *Harm {
 	case res.Failure == nil:
 		return &Harm{Property: res.Property, Problem: "the property uses an operator that cannot be taken apart, such as WF or SF"}
 	}
-	h := &Harm{Property: res.Property, Others: res.Failure.Others, Problem: excerpt.Message(res.Failure.Problem)}
+	return explainFailure(dirs, res.Property, res.Failure)
+}
+
+// explainFailure puts the failed conditions of a property into words.
+func explainFailure(dirs []string, property string, failure *tlc.Failure) *Harm {
+	h := &Harm{Property: property, Together: failure.Together, Others: failure.Others, Problem: excerpt.Message(failure.Problem)}
 	src := newSources(dirs)
-	for _, c := range res.Failure.Conditions {
-		words := newPhrasing(src, c, isWitness(res.Property))
+	for _, c := range failure.Conditions {
+		words := newPhrasing(src, c, isWitness(property))
 		part := words.part()
 		h.worded = h.worded || words.worded
 		for i, d := range c.Path {
 			// A property may only stand for one of the same name in an instance.
 			name := bareName(d)
 			switch statement := excerpt.Message(src.statement(d)); {
-			case i == 0 || name == res.Failure.Formula && len(part.Definitions) == 1:
-				h.Statement, part.Definitions = cmp.Or(h.Statement, statement), []string{res.Failure.Formula}
+			case i == 0 || name == failure.Formula && len(part.Definitions) == 1:
+				h.Statement, part.Definitions = cmp.Or(h.Statement, statement), []string{failure.Formula}
 			case statement != "" && (part.Statement == "" || src.isAction(d)):
 				part.Statement = name + ": " + statement
 				fallthrough
@@ -74,7 +82,7 @@ func harmOf(dirs []string, res *tlc.Result) *Harm {
 				part.Definitions = append(part.Definitions, name)
 			}
 		}
-		if action := actionIn(part.Definitions); action != "" && res.Failure.OnlyGuards {
+		if action := actionIn(part.Definitions); action != "" && failure.OnlyGuards {
 			part.Sentence = fmt.Sprintf("the step has the effect of %s, whose guard %s is false: %s", action, part.Expression, part.Sentence)
 		}
 		if !slices.ContainsFunc(h.Parts, func(p FailedPart) bool { return p.Sentence == part.Sentence }) {
@@ -138,7 +146,7 @@ func (h *Harm) Summary() string {
 		sentences = append(sentences, p.Sentence)
 	}
 	separator := "; alternatively, "
-	if isWitness(h.Property) {
+	if isWitness(h.Property) || h.Together {
 		separator = "; " // the sentences are facts about one situation
 	}
 	if sentences != nil {

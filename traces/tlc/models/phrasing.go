@@ -123,7 +123,11 @@ func (p *phrasing) part() FailedPart {
 	part.Actual, part.Expected = truth(!p.Want), truth(p.Want)
 	switch p.Relation {
 	case "", "empty":
-		part.Sentence = p.formula(sides)
+		if p.Mismatch != nil {
+			p.mismatch(&part)
+		} else {
+			part.Sentence = p.formula(sides)
+		}
 	case "ENABLED":
 		format := "a step %s is possible, but none may be"
 		if p.Want {

@@ -1,0 +1,177 @@
+package userspec
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/internal/excerpt"
+	"purgelab/internal/text"
+	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
+)
+
+// Report is the result of validating one trace.
+type Report struct {
+	Trace   string      `json:"trace"`
+	Verdict tlc.Verdict `json:"verdict"`
+	// Reason says why the trace is undecided.
+	Reason string `json:"reason,omitempty"`
+	Events int    `json:"events"` // in the file
+	Judged int    `json:"judged"` // the events that were accepted or rejected
+	// Coverage is set if a behaviour matches all events and satisfies the invariants.
+	Coverage *Coverage `json:"coverage,omitempty"`
+	// Rejections holds the first line that is wrong. For an undecided trace, it holds the line that may be wrong, if any.
+	Rejections []Rejection `json:"rejections,omitempty"`
+}
+
+// Coverage says what a trace has left unchecked.
+type Coverage struct {
+	Actions     int      `json:"actions"`     // the alternatives of the next-state relation
+	Unused      []string `json:"unused"`      // those that never occurred
+	Uncompared  []string `json:"uncompared"`  // the variables of which no event has a value
+	Unchecked   []string `json:"unchecked"`   // the liveness properties
+	SilentSteps int      `json:"silentSteps"` // in the behaviour that matches
+	MostStates  int      `json:"mostStates"`  // the most states that were possible at one event
+	// Exhaustive says that the search has checked the invariants in every behaviour that matches, and not only in some.
+	Exhaustive bool `json:"exhaustive"`
+}
+
+// Rejection describes an event that the specification does not allow, or after which a property is violated.
+type Rejection struct {
+	Spec     string       `json:"spec"` // the module
+	Line     int          `json:"line"`
+	Matched  int          `json:"matched"`            // the number of events before it
+	Property string       `json:"property,omitempty"` // the violated one
+	Summary  string       `json:"summary"`            // what is wrong with the line
+	Reason   string       `json:"reason"`             // one line: which condition fails, with its values
+	Harm     *models.Harm `json:"harm,omitempty"`
+	// State is the one before the event, or the one that violates the property. If the trace leaves several possible, it is
+	// the one from which a step comes closest to the event, and States is their number.
+	State   map[string]string `json:"state,omitempty"`
+	States  int               `json:"states,omitempty"`
+	Enabled []string          `json:"enabled,omitempty"` // the actions that are allowed in State
+
+	// Steps are the last ones that lead to State, and Lines the lines of their events: 0 for a step without one.
+	Steps []tlc.Step `json:"-"`
+	Lines []int      `json:"-"`
+}
+
+func (o Options) report(t *Trace, r tlc.TraceResult) Report {
+	out := Report{Trace: t.Name, Events: t.Events, Judged: r.Matched}
+	x := models.ExplainTrace(o.Spec, o.Model, r)
+	switch r.Outcome {
+	case tlc.Matched:
+		out.Coverage = &Coverage{
+			Actions: len(r.Actions), Unused: r.Unused, Uncompared: r.Uncompared, Unchecked: r.Temporal,
+			SilentSteps: r.SilentSteps, MostStates: r.MostStates, Exhaustive: o.gap(r, x) == "",
+		}
+		if r.Steps == 0 {
+			out.Reason = "nothing to validate: the trace has no event after Init"
+		} else if !r.Compares {
+			out.Reason = "the trace compares nothing: its actions can occur in this order, but no event gives the value of an argument or a variable"
+		} else {
+			out.Verdict = tlc.Pass
+		}
+	case tlc.Ambiguous:
+		if r.Property == "" {
+			out.Reason = "a behaviour matches the trace, but the specification can violate a property on the way, and " + o.gap(r, x)
+			break
+		}
+		r.Line = r.History[len(r.History)-1].Line
+		out.Reason = fmt.Sprintf("the trace matches a behaviour that violates %s, and one that does not; log more arguments, variables or actions to tell them apart", r.Property)
+		out.Rejections = []Rejection{o.rejection(r, x)}
+	case tlc.Stuck, tlc.Violated:
+		out.Rejections = []Rejection{o.rejection(r, x)}
+		if gap := o.gap(r, x); gap != "" {
+			out.Reason = fmt.Sprintf("no behaviour that was found matches up to %s, but %s", lineText(r.Line), gap)
+		} else if r.Line == 0 {
+			out.Reason = "the specification has no initial state that satisfies its invariants"
+		} else {
+			out.Verdict = tlc.Fail
+			out.Judged++
+		}
+	}
+	return out
+}
+
+// gap says why the search may have missed a behaviour, or returns "".
+func (o Options) gap(r tlc.TraceResult, x models.TraceExplanation) string {
+	switch {
+	case r.Error != nil:
+		return fmt.Sprintf("at %s, %s", lineText(r.Error.Line), x.Error)
+	case r.SilentLimitAt != nil:
+		return fmt.Sprintf("before %s, more than %s can occur in a row; give such an action an event, or raise --max-silent",
+			lineText(*r.SilentLimitAt), text.Plural(o.MaxSilent, "silent step"))
+	case r.StateLimitAt != nil:
+		return fmt.Sprintf("at %s, the specification can be in more than %s; log more arguments, variables or actions, or raise --max-states",
+			lineText(*r.StateLimitAt), text.Plural(o.MaxStates, "state"))
+	case r.Random != "":
+		return fmt.Sprintf(`the specification draws values with %s, so the search has seen only some of its steps; use \E instead`, r.Random)
+	}
+	return ""
+}
+
+func lineText(line int) string {
+	if line == 0 {
+		return "the initial state"
+	}
+	return fmt.Sprintf("line %d", line)
+}
+
+func (o Options) rejection(r tlc.TraceResult, x models.TraceExplanation) Rejection {
+	out := Rejection{
+		Spec: o.module(), Line: r.Line, Matched: r.Matched, Property: r.Property, Reason: x.Harm.Summary(), Harm: x.Harm,
+		States: r.States, Enabled: enabledText(r.Enabled), Steps: x.Steps,
+	}
+	for _, s := range r.History {
+		if s.Silent {
+			s.Line = 0
+		}
+		out.Lines = append(out.Lines, s.Line)
+	}
+	var last tlc.TraceStep
+	if len(r.History) > 0 {
+		last, out.State = r.History[len(r.History)-1], map[string]string{}
+	}
+	for _, b := range last.State {
+		out.State[b.Name] = b.Value.Sorted().String()
+	}
+	switch {
+	case r.Property == "" && len(r.History) == 0:
+		out.Summary = fmt.Sprintf("the specification (%s) does not allow this initial state", out.Spec)
+	case r.Property == "":
+		out.Summary = fmt.Sprintf("the specification (%s) does not allow this event", out.Spec)
+	case r.Outcome == tlc.Ambiguous:
+		out.Summary = fmt.Sprintf("%s may be violated here", r.Property)
+	case last.Silent:
+		out.Summary = fmt.Sprintf("this event is possible only if a silent step before line %d has violated %s", last.Line, r.Property)
+	case last.Line != r.Line:
+		out.Summary = fmt.Sprintf("this event is possible only if %s was violated at %s", r.Property, lineText(last.Line))
+	default:
+		out.Summary = fmt.Sprintf("the specification (%s) allows this event, but it violates %s", out.Spec, r.Property)
+	}
+	return out
+}
+
+// enabledText returns the calls as "Read(g=1)". It ends the calls of an action with "Read(…)" if there may be more.
+func enabledText(list []tlc.Enabled) (calls []string) {
+	for _, e := range list {
+		for _, arguments := range e.Calls {
+			var parts []string
+			for _, a := range arguments {
+				parts = append(parts, a.Name+"="+excerpt.Line(a.Parsed().String(), 80))
+			}
+			if parts == nil {
+				calls = append(calls, e.Action)
+			} else {
+				calls = append(calls, e.Action+"("+strings.Join(parts, " ")+")")
+			}
+		}
+		if e.More && len(e.Calls) == 0 {
+			calls = append(calls, "perhaps "+e.Action)
+		} else if e.More {
+			calls = append(calls, e.Action+"(…)")
+		}
+	}
+	return calls
+}
