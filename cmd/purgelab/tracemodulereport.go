@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -32,6 +31,9 @@ func moduleReportText(r userspec.Report) string {
 	}
 	for _, x := range r.Rejections {
 		fmt.Fprintf(&b, "  %s: %s\n", rejectionPlace(r, x), rejectionSummary(r, x))
+		if x.Event != "" && x.Line > 0 {
+			fmt.Fprintf(&b, "    %-9s %s\n", "event", x.Event)
+		}
 		for line := range strings.Lines(report.HarmText(x.Harm)) {
 			b.WriteString("    " + line)
 		}
@@ -39,9 +41,11 @@ func moduleReportText(r userspec.Report) string {
 			fmt.Fprintf(&b, "    %-9s %s\n", strings.ToLower(d.Label), d.Text)
 		}
 		label := "state"
-		for _, name := range slices.Sorted(maps.Keys(x.State)) {
-			fmt.Fprintf(&b, "    %-9s %s = %s\n", label, name, excerpt.Message(x.State[name]))
-			label = ""
+		for _, name := range x.Read {
+			if value, ok := x.State[name]; ok {
+				fmt.Fprintf(&b, "    %-9s %s = %s\n", label, name, excerpt.Message(value))
+				label = ""
+			}
 		}
 	}
 	return b.String()
@@ -58,11 +62,16 @@ func coverageLines(c *userspec.Coverage) []string {
 	if c.SilentSteps > 0 {
 		lines = append(lines, "inferred: "+plural(c.SilentSteps, "silent step"))
 	}
-	if len(c.Unchecked) > 0 {
-		lines = append(lines, "not checked, because a finite trace cannot violate liveness: "+excerpt.Line(strings.Join(c.Unchecked, ", "), 200))
+	add := func(label string, names []string) {
+		if len(names) > 0 {
+			lines = append(lines, label+": "+strings.Join(names, ", "))
+		}
 	}
-	if !c.Exhaustive {
-		lines = append(lines, "further behaviours may match the trace, and the invariants were not checked in those")
+	add("properties that hold", c.Checked)
+	add("properties that hold except for their liveness, which is not checked", c.Liveness)
+	add("constraints that were ignored", c.Ignored)
+	if c.Partial != "" && len(c.Checked)+len(c.Liveness) > 0 {
+		lines = append(lines, "the properties were checked in only some of the behaviours that match: "+c.Partial)
 	}
 	return lines
 }
@@ -94,8 +103,12 @@ func rejectionDetails(x userspec.Rejection) (list []report.Detail) {
 	for i := max(0, len(x.Steps)-stepsBeforeRejection); i < len(x.Steps); i++ {
 		steps = append(steps, traceStepText(x, i))
 	}
+	label := "Previous"
+	if x.Property != "" {
+		label = "Steps" // they include the one that violates it
+	}
 	if steps != nil {
-		list = append(list, report.Detail{Label: "After", Text: strings.Join(steps, ", ")})
+		list = append(list, report.Detail{Label: label, Text: strings.Join(steps, ", ")})
 	}
 	if x.States > 1 {
 		list = append(list, report.Detail{Label: "Inferred", Text: fmt.Sprintf("the event is possible in none of %d states; this one comes closest", x.States)})
@@ -105,14 +118,17 @@ func rejectionDetails(x userspec.Rejection) (list []report.Detail) {
 
 // traceStepText names a step before a rejection, with the line of its event.
 func traceStepText(x userspec.Rejection, i int) string {
-	switch action := tlc.ActionText(x.Steps, i); {
+	action, initial := tlc.ActionText(x.Steps, i), x.Steps[i].Action == tlc.InitialStep
+	if initial {
+		action = "Init"
+	}
+	switch {
 	case x.Lines[i] > 0:
 		return fmt.Sprintf("%s on line %d", action, x.Lines[i])
-	case x.Steps[i].Action == tlc.InitialStep:
+	case initial:
 		return action
-	default:
-		return action + " silently"
 	}
+	return action + " silently"
 }
 
 // moduleReportPage shows the steps before each rejection as a counterexample.
@@ -153,6 +169,9 @@ func rejectionRun(r userspec.Report, x userspec.Rejection, replay string) report
 	}
 	if x.Property == "" {
 		v.Promise = "Each event of a trace is a step of the specification."
+	}
+	if x.Event != "" {
+		v.Harm = slices.Insert(v.Harm, 0, report.Detail{Label: "Event", Text: x.Event})
 	}
 	v.Harm = append(v.Harm, rejectionDetails(x)...)
 	return run

@@ -40,6 +40,10 @@ func harmDetails(h *models.Harm) (list []Detail) {
 			list = append(list, Detail{label, text})
 		}
 	}
+	harm := "Harm"
+	if h.Property == "" {
+		harm = "Reason"
+	}
 	add("Never", h.Never)
 	if total := len(h.Parts) + h.Others; total > 1 && h.Others == 0 && !h.Together {
 		add("Options", fmt.Sprintf("it allows %d alternatives, which all fail", total))
@@ -51,10 +55,10 @@ func harmDetails(h *models.Harm) (list []Detail) {
 			add("Part", p.Statement)
 		}
 		add("Fails", fmt.Sprintf("%s   (%s, %s)", p.Expression, strings.Join(p.Definitions, " > "), p.Location))
-		add("Harm", p.Sentence)
+		add(harm, p.Sentence)
 	}
 	if h.Problem != "" {
-		add("Harm", "not known: "+h.Problem)
+		add(harm, "not known: "+h.Problem)
 	}
 	add("Hint", h.Hint)
 	return list

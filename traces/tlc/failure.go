@@ -59,6 +59,7 @@ type Condition struct {
 //	value    Logged does not match Allowed
 //	member   Logged matches no element of the set Allowed
 //	key      the record or function Allowed lacks the key Logged
+//	element  the array has the element or pair Logged where the set or function has Allowed
 //	extra    the set or function Allowed lacks the element or pair Logged
 //	missing  the array Logged lacks the element or pair Allowed
 type Mismatch struct{ Kind, Path, Logged, Allowed string }

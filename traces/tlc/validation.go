@@ -17,6 +17,9 @@ type Validation struct {
 	MaxSilent int      // the most steps of those in a row
 	MaxStates int      // the most states that are kept for one event
 
+	// Lazy names constant definitions that TLC must not evaluate unless they are used.
+	Lazy []string
+
 	// Progress, if set, receives the number of finished traces, and of the matched events of the next one.
 	Progress func(traces, events int)
 }
@@ -26,7 +29,10 @@ func (v *Validation) arguments() []string {
 	if v == nil {
 		return nil
 	}
-	return []string{"-validate", v.Dir, strconv.Itoa(v.Traces), strings.Join(v.Silent, ","), strconv.Itoa(v.MaxSilent), strconv.Itoa(v.MaxStates)}
+	return []string{
+		"-validate", v.Dir, strconv.Itoa(v.Traces), strings.Join(v.Silent, ","),
+		strconv.Itoa(v.MaxSilent), strconv.Itoa(v.MaxStates), strings.Join(v.Lazy, ","),
+	}
 }
 
 // Outcome says how the search for the behaviours of a trace has ended.
@@ -46,11 +52,12 @@ type TraceResult struct {
 	Unknown *UnknownName
 
 	Outcome Outcome
-	Matched int // the number of events before Line, or of all events
-	Line    int // of the event at which the search is Stuck or Violated
+	Matched int    // the number of events before Line, or of all events
+	Line    int    // of the event at which the search is Stuck or Violated
+	Event   string // its action and arguments
 
 	// Each of these says that the search may have missed a behaviour.
-	StateLimitAt  *int // the first line with more than MaxStates states
+	StateLimitAt  *int // the first line at which the search has left states out
 	SilentLimitAt *int // the first line before which more than MaxSilent steps are possible
 	Error         *EvaluationError
 	Random        string // an operator with which the specification draws random values
@@ -67,6 +74,7 @@ type TraceResult struct {
 	Property string      // the check that fails
 	Failure  *Failure    // why it fails, or else why the closest step does not match
 	History  []TraceStep // the last steps up to that state, or before that step
+	Read     []string    // the variables that the conditions of Failure read
 	States   int         // the number of states from which a matching step was sought
 	Enabled  []Enabled   // in the last state of History
 	// Bounds holds the constants on which a failed comparison or an empty choice depends, with their values.
@@ -89,6 +97,12 @@ type EvaluationError struct {
 	Line    int
 	Span    Span
 	Message string
+	Stack   string // TLC's list of the nested expressions that it was evaluating, if any
+}
+
+// Spans returns the place of the expression, and then those within it that lead to the error.
+func (e EvaluationError) Spans() []Span {
+	return append([]Span{e.Span}, (&Result{Errors: []string{e.Stack}}).ErrorSpans()...)
 }
 
 // TraceStep is a step of a behaviour that matches a trace.

@@ -2,6 +2,7 @@ package userspec
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/internal/excerpt"
@@ -29,17 +30,20 @@ type Coverage struct {
 	Actions     int      `json:"actions"`     // the alternatives of the next-state relation
 	Unused      []string `json:"unused"`      // those that never occurred
 	Uncompared  []string `json:"uncompared"`  // the variables of which no event has a value
-	Unchecked   []string `json:"unchecked"`   // the liveness properties
+	Checked     []string `json:"checked"`     // the invariants, and the temporal properties without liveness
+	Liveness    []string `json:"liveness"`    // the other properties, whose liveness a finite trace cannot violate
+	Ignored     []string `json:"ignored"`     // the constraints
 	SilentSteps int      `json:"silentSteps"` // in the behaviour that matches
 	MostStates  int      `json:"mostStates"`  // the most states that were possible at one event
-	// Exhaustive says that the search has checked the invariants in every behaviour that matches, and not only in some.
-	Exhaustive bool `json:"exhaustive"`
+	// Partial is empty if the properties hold in every behaviour that matches. Otherwise it says why the search has followed only some.
+	Partial string `json:"partial,omitempty"`
 }
 
 // Rejection describes an event that the specification does not allow, or after which a property is violated.
 type Rejection struct {
 	Spec     string       `json:"spec"` // the module
 	Line     int          `json:"line"`
+	Event    string       `json:"event,omitempty"`    // its action and arguments
 	Matched  int          `json:"matched"`            // the number of events before it
 	Property string       `json:"property,omitempty"` // the violated one
 	Summary  string       `json:"summary"`            // what is wrong with the line
@@ -51,6 +55,9 @@ type Rejection struct {
 	States  int               `json:"states,omitempty"`
 	Enabled []string          `json:"enabled,omitempty"` // the actions that are allowed in State
 
+	// Read names the variables of State on which the failed conditions depend.
+	Read []string `json:"read,omitempty"`
+
 	// Steps are the last ones that lead to State, and Lines the lines of their events: 0 for a step without one.
 	Steps []tlc.Step `json:"-"`
 	Lines []int      `json:"-"`
@@ -61,10 +68,7 @@ func (o Options) report(t *Trace, r tlc.TraceResult) Report {
 	x := models.ExplainTrace(o.Spec, o.Model, r)
 	switch r.Outcome {
 	case tlc.Matched:
-		out.Coverage = &Coverage{
-			Actions: len(r.Actions), Unused: r.Unused, Uncompared: r.Uncompared, Unchecked: r.Temporal,
-			SilentSteps: r.SilentSteps, MostStates: r.MostStates, Exhaustive: o.gap(r, x) == "",
-		}
+		out.Coverage = o.coverage(r, x)
 		if r.Steps == 0 {
 			out.Reason = "nothing to validate: the trace has no event after Init"
 		} else if !r.Compares {
@@ -81,17 +85,28 @@ func (o Options) report(t *Trace, r tlc.TraceResult) Report {
 		out.Reason = fmt.Sprintf("the trace matches a behaviour that violates %s, and one that does not; log more arguments, variables or actions to tell them apart", r.Property)
 		out.Rejections = []Rejection{o.rejection(r, x)}
 	case tlc.Stuck, tlc.Violated:
+		if r.Error != nil && r.Error.Line == r.Line {
+			out.Reason = o.gap(r, x)
+			break
+		}
 		out.Rejections = []Rejection{o.rejection(r, x)}
 		if gap := o.gap(r, x); gap != "" {
 			out.Reason = fmt.Sprintf("no behaviour that was found matches up to %s, but %s", lineText(r.Line), gap)
-		} else if r.Line == 0 {
-			out.Reason = "the specification has no initial state that satisfies its invariants"
+		} else if r.Line == 0 && r.Outcome == tlc.Stuck {
+			out.Reason = "the specification has no initial state"
 		} else {
 			out.Verdict = tlc.Fail
 			out.Judged++
 		}
 	}
 	return out
+}
+
+func (o Options) coverage(r tlc.TraceResult, x models.TraceExplanation) *Coverage {
+	return &Coverage{
+		Actions: len(r.Actions), Unused: r.Unused, Uncompared: r.Uncompared, Checked: x.Checked, Liveness: x.Liveness, Ignored: x.Ignored,
+		SilentSteps: r.SilentSteps, MostStates: r.MostStates, Partial: o.gap(r, x),
+	}
 }
 
 // gap says why the search may have missed a behaviour, or returns "".
@@ -103,8 +118,8 @@ func (o Options) gap(r tlc.TraceResult, x models.TraceExplanation) string {
 		return fmt.Sprintf("before %s, more than %s can occur in a row; give such an action an event, or raise --max-silent",
 			lineText(*r.SilentLimitAt), text.Plural(o.MaxSilent, "silent step"))
 	case r.StateLimitAt != nil:
-		return fmt.Sprintf("at %s, the specification can be in more than %s; log more arguments, variables or actions, or raise --max-states",
-			lineText(*r.StateLimitAt), text.Plural(o.MaxStates, "state"))
+		return fmt.Sprintf("from %s on, the specification can be in too many states to follow them all; log more arguments, variables or actions, or raise --max-states from %d",
+			lineText(*r.StateLimitAt), o.MaxStates)
 	case r.Random != "":
 		return fmt.Sprintf(`the specification draws values with %s, so the search has seen only some of its steps; use \E instead`, r.Random)
 	}
@@ -122,6 +137,7 @@ func (o Options) rejection(r tlc.TraceResult, x models.TraceExplanation) Rejecti
 	out := Rejection{
 		Spec: o.module(), Line: r.Line, Matched: r.Matched, Property: r.Property, Reason: x.Harm.Summary(), Harm: x.Harm,
 		States: r.States, Enabled: enabledText(r.Enabled), Steps: x.Steps,
+		Event: excerpt.Message(r.Event), Read: slices.Compact(slices.Sorted(slices.Values(r.Read))),
 	}
 	for _, s := range r.History {
 		if s.Silent {
@@ -141,6 +157,8 @@ func (o Options) rejection(r tlc.TraceResult, x models.TraceExplanation) Rejecti
 		out.Summary = fmt.Sprintf("the specification (%s) does not allow this initial state", out.Spec)
 	case r.Property == "":
 		out.Summary = fmt.Sprintf("the specification (%s) does not allow this event", out.Spec)
+	case r.Outcome == tlc.Violated && last.Action == tlc.InitialStep && last.Line == r.Line:
+		out.Summary = "the initial state violates " + r.Property
 	case r.Outcome == tlc.Ambiguous:
 		out.Summary = fmt.Sprintf("%s may be violated here", r.Property)
 	case last.Silent:

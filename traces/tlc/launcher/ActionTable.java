@@ -1,6 +1,7 @@
 package purgelab;
 
 import static purgelab.Nodes.*;
+import static tlc2.tool.ToolGlobals.OPCODE_be;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -255,6 +256,8 @@ final class ActionTable {
         }
         if (wraps && names.size() > 1) {
             names.remove(UNNAMED);
+        } else if (names.size() == 1 && !names.contains(UNNAMED) && call.getArgs().length == 0 && opcode(definition.getBody()) == OPCODE_be) {
+            return names; // as for Crash == \E i \in Server : Restart(i)
         } else if (entry != null && names.size() < 2 && depth > 0) {
             return new LinkedHashSet<>(List.of(entry.name()));
         } else if (names.remove(UNNAMED) || names.isEmpty()) {

@@ -27,6 +27,7 @@ final class Candidate {
     /** Null if the behaviour passes all checks. */
     Violation violation;
     private Candidate parent;
+    private long fingerprint;
 
     /** The parent is null for an initial state. */
     Candidate(Candidate parent, Steps.Step step, int event, int line, boolean silent) {
@@ -46,6 +47,14 @@ final class Candidate {
             }
         }
         occurred = actions;
+    }
+
+    /** Identifies the state, and whether the behaviour has a violation. */
+    long key() {
+        if (fingerprint == 0) {
+            fingerprint = state.fingerPrint();
+        }
+        return fingerprint + (violation == null ? 0 : 1);
     }
 
     /** Returns null for an initial state, or if the earlier state is forgotten. */

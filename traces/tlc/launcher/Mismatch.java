@@ -38,11 +38,11 @@ record Mismatch(String kind, String path, Json logged, Value allowed) {
         } else if (logged instanceof Json.Array array && elementsFor(array, value) != null) {
             Matching.Pairing pairing = new Matching.Pairing(array.items(), elementsFor(array, value));
             Value unlogged = pairing.unlogged();
-            if (pairing.extra() != null) {
-                list.add(new Mismatch("extra", path, pairing.extra(), value));
-            }
-            if (unlogged != null) {
-                list.add(new Mismatch("missing", path, logged, unlogged));
+            Json extra = pairing.extra();
+            if (extra != null && unlogged != null) {
+                list.add(new Mismatch("element", path, extra, unlogged));
+            } else {
+                list.add(extra != null ? new Mismatch("extra", path, extra, value) : new Mismatch("missing", path, logged, unlogged));
             }
         }
         return list.isEmpty() ? List.of(new Mismatch("value", path, logged, value)) : list;
@@ -63,8 +63,11 @@ record Mismatch(String kind, String path, Json logged, Value allowed) {
 
     /** Looks for a field that is logged in the place of a record, but is none of the known strings. Returns null if there is none. */
     UnknownField unknownField(Set<String> known) {
-        Json whole = kind.equals("key") ? new Json.Members(new Json.Text[] {(Json.Text) logged}, new Json[] {logged}) : logged;
-        return unknownField(kind.equals("extra") || kind.equals("member") ? new Json.Array(new Json[] {logged}) : whole, allowed, known);
+        return switch (kind) {
+            case "key" -> unknownField(new Json.Members(new Json.Text[] {(Json.Text) logged}, new Json[] {logged}), allowed, known);
+            case "extra", "member" -> unknownField(new Json.Array(new Json[] {logged}), allowed, known);
+            default -> unknownField(logged, allowed, known);
+        };
     }
 
     private UnknownField unknownField(Json json, Value value, Set<String> known) {

@@ -55,6 +55,9 @@ final class Misses {
     /** The constants that may have kept the closest attempts from matching, with their values. describe fills it. */
     final Map<String, String> bounds = new LinkedHashMap<>();
 
+    /** The variables that their failed conditions read. describe fills it too. */
+    final List<String> variables = new ArrayList<>();
+
     Misses(Tool tool) {
         this.tool = tool;
     }
@@ -166,7 +169,7 @@ final class Misses {
             try {
                 Finding finding = new Explainer(tool, step).check(fault.node, fault.scope, fault.want);
                 if (!finding.conditions().isEmpty()) {
-                    addBounds(finding);
+                    blame(finding);
                     return finding.describe();
                 }
             } catch (RuntimeException undefined) {
@@ -174,6 +177,12 @@ final class Misses {
             }
         }
         Evaluator evaluator = new Evaluator(tool, step);
+        boolean unchanged = Nodes.opcode(fault.node) == OPCODE_unchanged || Nodes.opcode(fault.node) == OPCODE_sa;
+        if (unchanged && fault.mismatch != null) {
+            variables.add(fault.mismatch.path().split("[.\\[]")[0]);
+        } else {
+            variables.addAll(new Vocabulary(tool).add(fault.range == null ? fault.node : fault.range, fault.scope.context()).variables);
+        }
         if (fault.range != null) {
             addBounds(fault.range, fault.scope.context(), fault.mismatch != null);
         }
@@ -186,11 +195,16 @@ final class Misses {
         if (fault.mismatch != null) {
             condition.put("Mismatch", fault.mismatch.describe());
         }
+        if (unchanged || step.last() == 0) { // the terms do not explain the value
+            condition.put("Terms", List.of());
+        }
         return List.of(condition);
     }
 
-    void addBounds(Finding finding) {
+    /** Adds the bounds and the variables of the failed conditions. */
+    void blame(Finding finding) {
         for (Condition condition : finding.conditions()) {
+            variables.addAll(new Vocabulary(tool).add(condition.node(), condition.scope().context()).variables);
             if (BOUNDING.contains(condition.relation()) || !condition.want() && condition.relation().equals("=")) {
                 SemanticNode[] operands = condition.operands();
                 for (SemanticNode operand : operands) {

@@ -60,28 +60,23 @@ final class Rejection {
 
     private void describe(Misses misses, Steps.Goal goal) {
         result.put("Bounds", misses.bounds);
+        result.put("Read", misses.variables);
         try {
             result.put("Failure", Map.of("Formula", goal.action(), "Conditions", misses.describe(),
                     "Together", misses.closest() != null && misses.closest().stage() == Misses.Stage.EFFECTS));
         } catch (RuntimeException e) {
-            result.put("Failure", Map.of("Problem", new EvaluationError(null, e).message()));
+            result.put("Failure", Map.of("Problem", EvaluationError.message(e)));
         }
         if (misses.closest() == null) {
             return;
         }
-        Set<String> known = vocabulary(spec).strings;
+        Set<String> known = spec.vocabulary().strings;
         for (Misses.Fault fault : misses.closest().faults()) {
             Mismatch.UnknownField field = fault.mismatch() == null ? null : fault.mismatch().unknownField(known);
             if (field != null) {
                 throw new TraceEvents.UnknownName("field", (Integer) result.get("Line"), field.name(), field.path(), field.fields());
             }
         }
-    }
-
-    static Vocabulary vocabulary(Specification spec) {
-        Vocabulary words = new Vocabulary(spec.tool);
-        spec.initial.forEach(conjunct -> words.add(conjunct.pred, conjunct.con));
-        return words.add(spec.tool.getNextStateSpec().pred, spec.tool.getNextStateSpec().con);
     }
 
     /** A bound that stops a silent action shows only in its effect on a later event. */
@@ -130,12 +125,13 @@ final class Rejection {
         try {
             Finding finding = new Explainer(spec.tool, new Behaviour(states, Behaviour.FINITE)).check(formula.pred, scope, true);
             Misses misses = new Misses(spec.tool);
-            misses.addBounds(finding);
+            misses.blame(finding);
+            result.put("Read", misses.variables);
             result.put("Bounds", misses.bounds);
             result.put("Failure", Map.of("Formula", check.name(), "Conditions", finding.describe(), "Others", finding.others(),
                     "OnlyGuards", finding.onlyGuardsFail()));
         } catch (RuntimeException e) {
-            result.put("Failure", Map.of("Problem", new EvaluationError(null, e).message()));
+            result.put("Failure", Map.of("Problem", EvaluationError.message(e)));
         }
     }
 

@@ -114,9 +114,14 @@ final class Selection {
             }
         } else if (!(set instanceof Enumerable) && isMember(set, literal(logged))) { // such as Seq(S)
             use.accept(literal(logged));
-        } else if (!(set instanceof IntervalValue) && (set instanceof Enumerable || set.toString().startsWith("Seq"))) {
+        } else if (set instanceof Enumerable ? !(set instanceof IntervalValue) : set.toString().startsWith("Seq") && !isFlat(logged)) {
             scan(set, logged, use);
         }
+    }
+
+    /** Reports whether a value is an array of atoms, which has no other reading as a sequence than that of literal. */
+    private static boolean isFlat(Json logged) {
+        return logged instanceof Json.Array a && Arrays.stream(a.items()).noneMatch(item -> item instanceof Json.Array || item instanceof Json.Members);
     }
 
     private static boolean isMember(Value set, Value value) {

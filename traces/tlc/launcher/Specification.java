@@ -4,8 +4,8 @@ import static purgelab.Nodes.*;
 import static tlc2.tool.ToolGlobals.*;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import tla2sany.semantic.ASTConstants;
@@ -36,10 +36,13 @@ final class Specification {
     /** The conjuncts of the initial predicate. */
     final List<Action> initial = new ArrayList<>();
     /** The index of each variable in a state. */
-    final Map<String, Integer> variables = new LinkedHashMap<>();
+    final Map<String, Integer> variables = new HashMap<>();
 
-    private final List<Check> initialChecks = new ArrayList<>();
-    private final List<Check> stepChecks = new ArrayList<>();
+    final List<Check> invariants = new ArrayList<>();
+    /** What the temporal properties require of the initial state, and of each step. */
+    final List<Check> initialChecks = new ArrayList<>();
+    final List<Check> stepChecks = new ArrayList<>();
+
     private final Map<OpApplNode, SymbolNode[]> parameters = new IdentityHashMap<>();
 
     Specification(Tool tool) {
@@ -52,9 +55,8 @@ final class Specification {
         for (OpDeclNode variable : tool.getSpecProcessor().getVariablesNodes()) {
             variables.put(variable.getName().toString(), variable.getName().getVarLoc());
         }
-        addChecks(initialChecks, tool.getInvNames(), tool.getInvariants(), false);
+        addChecks(invariants, tool.getInvNames(), tool.getInvariants(), false);
         addChecks(initialChecks, tool.getImpliedInitNames(), tool.getImpliedInits(), false);
-        addChecks(stepChecks, tool.getInvNames(), tool.getInvariants(), false);
         addChecks(stepChecks, tool.getImpliedActNames(), tool.getImpliedActions(), true);
     }
 
@@ -64,9 +66,11 @@ final class Specification {
         }
     }
 
-    /** Returns what a step must satisfy, or an initial state if from is null. */
-    List<Check> checks(TLCState from) {
-        return from == null ? initialChecks : stepChecks;
+    /** Returns what the initial predicate and the next-state relation mention. */
+    Vocabulary vocabulary() {
+        Vocabulary words = new Vocabulary(tool);
+        initial.forEach(conjunct -> words.add(conjunct.pred, conjunct.con));
+        return words.add(tool.getNextStateSpec().pred, tool.getNextStateSpec().con);
     }
 
     /** Reports whether a formula can give no variable a value: it has no primes, or in an initial predicate no variables. */

@@ -69,6 +69,9 @@ final class Steps {
     private Misses misses;
     private long budget = Long.MAX_VALUE;
     private EvaluationError error;
+    /** The last expression that TLC has evaluated. */
+    private SemanticNode evaluated;
+    private Context evaluatedIn;
 
     private Call calls;
     private Call named;
@@ -181,9 +184,8 @@ final class Steps {
                 guard(node, s, rest);
             }
         } catch (RuntimeException e) {
-            EvaluationError failure = new EvaluationError(node, e);
-            if (!failure.isAssertion()) {
-                error = error == null ? failure : error;
+            if (!EvaluationError.isAssertion(e)) {
+                error = error == null ? errorAt(node, e) : error;
             } else if (misses != null) {
                 misses.assertion(node, s, !seeking());
             }
@@ -227,8 +229,21 @@ final class Steps {
     }
 
     private Value value(SemanticNode node, Context c) {
-        return from == null ? tool.eval(node, c, to, TLCState.Empty, EvalControl.Init, CostModel.DO_NOT_RECORD)
-                : tool.eval(node, c, from, to, EvalControl.Clear, CostModel.DO_NOT_RECORD);
+        evaluated = node;
+        evaluatedIn = c;
+        return value(tool, node, c, to);
+    }
+
+    private Value value(Tool evaluator, SemanticNode node, Context c, TLCState next) {
+        return from == null ? evaluator.eval(node, c, next, TLCState.Empty, EvalControl.Init, CostModel.DO_NOT_RECORD)
+                : evaluator.eval(node, c, from, next, EvalControl.Clear, CostModel.DO_NOT_RECORD);
+    }
+
+    private EvaluationError errorAt(SemanticNode node, RuntimeException cause) {
+        SemanticNode last = evaluated;
+        Context c = evaluatedIn;
+        TLCState partial = to.copy();
+        return new EvaluationError(node, cause, evaluator -> value(evaluator, last, c, partial));
     }
 
     private boolean holds(SemanticNode node, Scope s) {

@@ -2,15 +2,20 @@ package purgelab;
 
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 
 /** Relates the events of a file to the actions and variables of a specification. */
 final class TraceEvents {
     /** The line is 0 for the initial state of a trace that does not give one. */
-    record Event(int line, Steps.Goal goal) {}
+    record Event(int line, Steps.Goal goal) {
+        /** Returns the action with its logged arguments. */
+        String text() {
+            return goal.action().isEmpty() ? INIT : goal.action() + (goal.arguments() == null ? "" : " " + Condition.shortened(goal.arguments().toString()));
+        }
+    }
 
     /** A name that the specification lacks. UnknownName in validation.go documents the fields. */
     static final class UnknownName extends RuntimeException {
@@ -36,7 +41,7 @@ final class TraceEvents {
     TraceEvents(Specification spec, EventFile file) {
         this.spec = spec;
         this.file = file;
-        uncompared = new LinkedHashSet<>(spec.variables.keySet());
+        uncompared = new TreeSet<>(spec.variables.keySet());
         EventFile.Event event = file.next();
         if (isInitial(event)) {
             if (event.arguments() instanceof Json.Members m && m.keys().length > 0 || event.arguments() instanceof Json.Array a && a.items().length > 0) {

@@ -6,25 +6,31 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import tlc2.tool.TLCState;
 
 /**
  * Looks for the behaviours that match a trace. It goes from event to event with all states in which the specification
- * can be, and keeps no earlier ones. If there are too many, it goes on with those that need the fewest silent steps, because one
- * matching behaviour is enough for a pass. If those lead nowhere, it returns to the last complete set, and keeps more.
- * A trace is rejected only if no state was left out.
+ * can be, and keeps no earlier ones.
+ *
+ * <p>If there are too many, it goes on with the few that need the fewest silent steps, because one matching behaviour is enough
+ * for a pass. If those lead nowhere, it returns to the last complete set and keeps more, and in the end all of them. A
+ * trace is rejected only if no state was left out.
  */
 final class TraceSearch {
     /** The actions that need no event, the most of their steps in a row, and the most states for one event. */
     record Settings(List<String> silent, int maxSilent, int maxStates) {}
 
+    /** What an attempt does about too many states: it becomes narrow, it keeps its width, or it gives up. */
+    private enum Mode { FIRST, PARTIAL, COMPLETE }
+
     /** The states before the event with this index and position in the file. They are null before the initial ones are known. */
     private record Checkpoint(int event, int position, List<Candidate> states) {}
 
-    /** The first attempt keeps so many states for all events together, but at least FEWEST_STATES for each. */
-    private static final int FIRST_STATES = 50_000;
-    private static final int FEWEST_STATES = 16;
+    /** The first attempt keeps all states until it has taken this many times maxStates steps, beyond NARROW for each event. */
+    private static final int STEPS_PER_STATE = 5;
+    private static final int NARROW = 16;
     private static final int WIDENING = 8;
     private static final long PROGRESS_NANOS = 500_000_000;
 
@@ -33,12 +39,16 @@ final class TraceSearch {
     private final TraceEvents trace;
 
     private Checkpoint checkpoint;
+    /** The most states that the current attempt keeps for an event. */
     private int width;
+    private long steps;
     private long reported = System.nanoTime();
     /** The lines at which states were first left out, and at which silent steps first reached their bound; or -1. */
     private int truncatedAt;
     private int silentBoundAt = -1;
     private Map<String, Object> error;
+    /** Some event has more than maxStates states. */
+    private boolean overflowed;
     private boolean violationSeen;
     private int mostStates;
 
@@ -51,11 +61,15 @@ final class TraceSearch {
     /** Returns the result that TraceResult in validation.go documents. */
     Map<String, Object> run() {
         checkpoint = new Checkpoint(0, trace.file.start, null);
-        width = Math.min(settings.maxStates, Math.max(FEWEST_STATES, FIRST_STATES / trace.file.events));
-        Map<String, Object> result = attempt();
-        while (result == null) {
-            width = (int) Math.min(settings.maxStates, (long) width * WIDENING);
-            result = attempt();
+        width = settings.maxStates;
+        Map<String, Object> result = attempt(Mode.FIRST);
+        while (isOpen(result) && (long) width * WIDENING * WIDENING <= settings.maxStates) {
+            width *= WIDENING;
+            result = attempt(Mode.PARTIAL);
+        }
+        if (isOpen(result) && !overflowed) {
+            width = settings.maxStates;
+            result = Objects.requireNonNullElse(attempt(Mode.COMPLETE), result);
         }
         result.put("MostStates", mostStates);
         if (truncatedAt >= 0) {
@@ -70,8 +84,13 @@ final class TraceSearch {
         return result;
     }
 
-    /** Returns null if more states may give another result. */
-    private Map<String, Object> attempt() {
+    /** Reports whether more states may give another result. */
+    private boolean isOpen(Map<String, Object> result) {
+        return truncatedAt >= 0 && !result.get("Outcome").equals("matched") && !(result.get("Outcome").equals("ambiguous") && result.containsKey("Property"));
+    }
+
+    /** Returns null if it gives up. */
+    private Map<String, Object> attempt(Mode mode) {
         truncatedAt = -1;
         trace.file.seek(checkpoint.position);
         List<Candidate> states = checkpoint.states;
@@ -79,8 +98,14 @@ final class TraceSearch {
             TraceEvents.Event event = states == null ? trace.initial() : trace.next();
             List<Candidate> sources = states == null ? null : withSilentSteps(states, index, event.line());
             states = successors(sources, event, index);
-            if (!anyPasses(states)) {
-                return canWiden() ? null : failure(sources, states, event, index);
+            overflowed |= truncatedAt >= 0 && width == settings.maxStates;
+            if (mode == Mode.FIRST && (truncatedAt >= 0 || steps > (long) STEPS_PER_STATE * settings.maxStates + (long) NARROW * index)) {
+                width = Math.min(NARROW, settings.maxStates);
+            }
+            if (mode == Mode.COMPLETE && truncatedAt >= 0) {
+                return null;
+            } else if (!anyPasses(states)) {
+                return failure(sources, states, event, index);
             }
             index += event.line() > 0 ? 1 : 0;
             if (truncatedAt < 0) {
@@ -101,10 +126,6 @@ final class TraceSearch {
         }
     }
 
-    private boolean canWiden() {
-        return truncatedAt >= 0 && width < settings.maxStates;
-    }
-
     private static boolean anyPasses(List<Candidate> states) {
         for (Candidate c : states) {
             if (c.violation == null) {
@@ -123,11 +144,8 @@ final class TraceSearch {
             new Rejection(spec, settings, result).violation(violating.violation);
             return result;
         }
-        // If the specification can violate a check at all, a state that was left out may do so.
-        if (violationSeen && canWiden()) {
-            return null;
-        }
         Candidate witness = states.get(0);
+        // If the specification can violate a check at all, a state that was left out may do so.
         result.put("Outcome", violationSeen && truncatedAt >= 0 ? "ambiguous" : "matched");
         result.put("SilentSteps", witness.silentSteps);
         result.put("Unused", spec.actions.listed.stream().filter(name -> !witness.occurred.get(spec.actions.idOf(name))).toList());
@@ -138,6 +156,7 @@ final class TraceSearch {
         Map<String, Object> result = new LinkedHashMap<>();
         result.put("Matched", index);
         result.put("Line", event.line());
+        result.put("Event", event.text());
         result.put("Outcome", violating.isEmpty() ? "stuck" : "violated");
         Rejection rejection = new Rejection(spec, settings, result);
         if (violating.isEmpty()) {
@@ -199,30 +218,34 @@ final class TraceSearch {
 
     private void expand(Candidate source, Steps.Goal goal, int index, int line, boolean silent, States reached) {
         TLCState from = source == null ? null : source.state;
-        Steps steps = new Steps(spec, goal, from, step -> {
+        Steps generator = new Steps(spec, goal, from, step -> {
+            steps++;
             Candidate next = new Candidate(source, step, index, line, silent);
-            if (next.violation != null || check(from, next)) {
+            // Each step must pass its checks, but each state only once.
+            if (check(from == null ? spec.initialChecks : spec.stepChecks, from, next) && !reached.contains(next) && check(spec.invariants, from, next)) {
                 reached.add(next);
             }
             if (reached.full) {
                 throw new Steps.Enough();
             }
         });
-        steps.generate();
-        noteError(steps.error(), line);
+        generator.generate();
+        noteError(generator.error(), line);
     }
 
     /** Sets the violation of a candidate. Returns false if a check has no value. */
-    private boolean check(TLCState from, Candidate next) {
-        for (Specification.Check check : spec.checks(from)) {
+    private boolean check(List<Specification.Check> checks, TLCState from, Candidate next) {
+        for (int i = 0; i < checks.size() && next.violation == null; i++) {
+            Specification.Check check = checks.get(i);
             try {
                 if (!(check.onStep() ? spec.tool.isValid(check.formula(), from, next.state) : spec.tool.isValid(check.formula(), next.state))) {
                     next.violation = new Candidate.Violation(check, next.history());
                     violationSeen = true;
-                    break;
                 }
             } catch (RuntimeException e) {
-                noteError(new EvaluationError(check.formula().pred, e), next.line);
+                TLCState first = check.onStep() ? from : next.state;
+                TLCState second = check.onStep() ? next.state : TLCState.Empty;
+                noteError(new EvaluationError(check.formula().pred, e, t -> t.eval(check.formula().pred, check.formula().con, first, second, 0)), next.line);
                 return false;
             }
         }
@@ -231,7 +254,7 @@ final class TraceSearch {
 
     private void noteError(EvaluationError failure, int line) {
         if (failure != null && error == null) {
-            error = new LinkedHashMap<>(failure.describe());
+            error = new LinkedHashMap<>(failure.describe(spec.tool));
             error.put("Line", line);
         }
     }
@@ -250,21 +273,24 @@ final class TraceSearch {
             this.capacity = capacity;
         }
 
-        void add(Candidate c) {
+        boolean contains(Candidate c) {
             if (keys == null && !list.isEmpty()) {
-                keys = new HashSet<>(List.of(keyOf(list.get(0))));
+                keys = new HashSet<>(List.of(list.get(0).key()));
             }
-            if (keys != null && !keys.add(keyOf(c))) {
+            return keys != null && keys.contains(c.key());
+        }
+
+        void add(Candidate c) {
+            if (contains(c)) {
                 return;
             } else if (list.size() < capacity) {
                 list.add(c);
+                if (keys != null) {
+                    keys.add(c.key());
+                }
             } else {
                 full = true;
             }
-        }
-
-        private static long keyOf(Candidate c) {
-            return c.state.fingerPrint() + (c.violation == null ? 0 : 1);
         }
     }
 }

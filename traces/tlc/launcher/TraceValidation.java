@@ -6,10 +6,12 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import tlc2.TLC;
 import tlc2.output.EC;
 import tlc2.output.MP;
 import tlc2.tool.impl.FastTool;
+import tlc2.tool.impl.SpecProcessor;
 import tlc2.tool.impl.Tool;
 import tlc2.util.FP64;
 import tlc2.value.RandomEnumerableValues;
@@ -20,13 +22,14 @@ import util.SimpleFilenameToStream;
  * Validates traces against any module, with TLC's parser and evaluator. It prints one result for each trace. The arguments are:
  *
  * <pre>
- * -validate, directory, number of traces, silent actions with commas, most silent steps, most states, TLC's arguments...
+ * -validate, directory, number of traces, silent actions with commas, most silent steps, most states,
+ *     definitions not to evaluate in advance with commas, TLC's arguments...
  * </pre>
  *
  * The files in the directory are named 0, 1 and so on. TLC's arguments end with the configuration and the module.
  */
 final class TraceValidation {
-    private static final int OWN_ARGUMENTS = 6;
+    private static final int OWN_ARGUMENTS = 7;
 
     static boolean isRequested(String[] args) {
         return args.length > 0 && args[0].equals("-validate");
@@ -46,7 +49,7 @@ final class TraceValidation {
             code = MP.printError(EC.SYSTEM_STACK_OVERFLOW, e);
         } catch (OutOfMemoryError e) {
             code = MP.printError(EC.SYSTEM_OUT_OF_MEMORY, e);
-        } catch (LinkageError e) {
+        } catch (LinkageError | ReflectiveOperationException e) {
             code = MP.printError(EC.GENERAL, "this build of TLC cannot validate traces; unset TLA2TOOLS_JAR (" + e + ")");
         } catch (IOException | RuntimeException e) {
             code = MP.printError(EC.GENERAL, e);
@@ -55,12 +58,12 @@ final class TraceValidation {
         return EC.ExitStatus.errorConstantToExitStatus(code);
     }
 
-    private static int validate(String[] args) throws IOException {
+    private static int validate(String[] args) throws IOException, ReflectiveOperationException {
         FP64.Init(0);
         RandomEnumerableValues.setSeed(0);
         String module = args[args.length - 1].replaceFirst("\\.tla$", "");
         String config = args[args.length - 2].replaceFirst("\\.cfg$", "");
-        Tool tool = new FastTool(module, config, new SimpleFilenameToStream());
+        Tool tool = load(module, config, List.of(args[6].split(",")));
         int code = tool.checkAssumptions();
         if (code != EC.NO_ERROR) {
             return code;
@@ -83,6 +86,19 @@ final class TraceValidation {
         return EC.NO_ERROR;
     }
 
+    /** TLC computes every constant definition as it loads a module, even the permutations of a SYMMETRY that is not used. */
+    @SuppressWarnings("unchecked")
+    private static Tool load(String module, String config, List<String> lazy) throws ReflectiveOperationException {
+        Set<String> vetoed = (Set<String>) StaticState.field(SpecProcessor.class, "vetos").get(null);
+        List<String> added = lazy.stream().filter(name -> !vetoed.contains(name)).toList();
+        vetoed.addAll(added);
+        try {
+            return new FastTool(module, config, new SimpleFilenameToStream());
+        } finally {
+            added.forEach(vetoed::remove);
+        }
+    }
+
     private static void validate(Specification spec, TraceSearch.Settings settings, EventFile file, Map<String, Object> result) {
         result.put("Actions", spec.actions.listed);
         TraceEvents trace = new TraceEvents(spec, file);
@@ -91,7 +107,7 @@ final class TraceValidation {
         result.put("Uncompared", List.copyOf(trace.uncompared));
         result.put("Compares", trace.comparesArguments || trace.uncompared.size() < spec.variables.size());
         result.put("Temporal", List.of(spec.tool.getImpliedTemporalNames()));
-        String random = Rejection.vocabulary(spec).random;
+        String random = spec.vocabulary().random;
         if (random != null) {
             result.put("Random", random);
         }

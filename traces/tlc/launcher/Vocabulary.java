@@ -26,6 +26,7 @@ final class Vocabulary {
     final Set<String> strings = new LinkedHashSet<>();
     /** Declared constants, definitions that the configuration overrides, and definitions that are just a number. */
     final Set<SymbolNode> constants = new LinkedHashSet<>();
+    final Set<String> variables = new LinkedHashSet<>();
     /** An operator that draws random values, or null. */
     String random;
 
@@ -63,6 +64,9 @@ final class Vocabulary {
         if (meaning instanceof LazyValue argument) {
             add(argument.expr, argument.con);
             return;
+        }
+        if (operator.getKind() == ASTConstants.VariableDeclKind) {
+            variables.add(name);
         }
         if (RANDOM.contains(name) && !(meaning instanceof OpDefNode)) {
             random = name;

@@ -153,7 +153,7 @@ func (c comparison) describeBoth(part *FailedPart) {
 		requirement = "that they differ"
 	}
 	if part.Sentence = values; !c.witness {
-		part.Sentence += "; the property requires " + requirement
+		part.Sentence += "; the " + c.owner + " requires " + requirement
 	}
 }
 

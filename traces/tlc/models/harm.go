@@ -13,6 +13,7 @@ import (
 // Harm says what is wrong at the end of a counterexample. Its expressions and words come from the text of
 // the checked specification, and TLC has evaluated its values.
 type Harm struct {
+	// Property is "" if an event of a trace is no step of its action.
 	Property string `json:"property"`
 	// Statement is the comment above the property, if it has one: all of it for a conjunction, and otherwise its first sentence.
 	Statement string `json:"statement,omitempty"`
@@ -61,12 +62,15 @@ func harmOf(dirs []string, res *tlc.Result) *Harm {
 	return explainFailure(dirs, res.Property, res.Failure)
 }
 
-// explainFailure puts the failed conditions of a property into words.
+// explainFailure puts the failed conditions of a property into words, or those of an action if property is "".
 func explainFailure(dirs []string, property string, failure *tlc.Failure) *Harm {
 	h := &Harm{Property: property, Together: failure.Together, Others: failure.Others, Problem: excerpt.Message(failure.Problem)}
 	src := newSources(dirs)
 	for _, c := range failure.Conditions {
 		words := newPhrasing(src, c, isWitness(property))
+		if property == "" {
+			words.owner = "action"
+		}
 		part := words.part()
 		h.worded = h.worded || words.worded
 		for i, d := range c.Path {

@@ -23,18 +23,24 @@ func (p *phrasing) mismatch(part *FailedPart) {
 		part.Expected = "an element of " + allowed
 		part.Sentence = fmt.Sprintf("the trace has %s for %s, but the specification allows only an element of %s", logged, m.Path, allowed)
 	case "key":
-		part.Sentence = fmt.Sprintf("the trace has the key %s in %s, but the specification's value lacks it: %s", logged, m.Path, allowed)
+		part.Sentence = fmt.Sprintf("the trace has the key %s in %s, but the specification has no such key in %s", logged, m.Path, allowed)
+	case "element":
+		part.Sentence = fmt.Sprintf("the trace has the element %s in %s, but the specification has %s instead", logged, m.Path, allowed)
 	case "extra":
-		part.Sentence = fmt.Sprintf("the trace has %s in %s, but the specification's value lacks it: %s", logged, m.Path, allowed)
+		part.Sentence = fmt.Sprintf("the trace has the element %s in %s, but the specification has no such element in %s", logged, m.Path, allowed)
 	case "missing":
-		part.Sentence = fmt.Sprintf("the specification has %s in %s, but the trace's value lacks it: %s", allowed, m.Path, logged)
+		part.Sentence = fmt.Sprintf("the specification has the element %s in %s, but the trace has no such element in %s", allowed, m.Path, logged)
 	default:
 		part.Sentence = fmt.Sprintf("the trace has %s = %s, but the specification allows only %s", m.Path, logged, allowed) + p.inputs()
 	}
 }
 
-// inputs states the simple values from which the condition computes its own.
+// inputs states the simple values from which the condition computes that of a variable. Of a component of the variable,
+// it is not known which of them matter.
 func (p *phrasing) inputs() string {
+	if strings.ContainsAny(p.Mismatch.Path, ".[") {
+		return ""
+	}
 	var list []string
 	var stated []tlc.Span
 	for _, t := range p.Terms {

@@ -22,11 +22,12 @@ type phrasing struct {
 	mentioned map[string]bool // those whose values the sentence already states
 	// witness says that the property is meant to fail, so the sentence only states the values.
 	witness bool
-	worded  bool // a comment has words for some operand
+	owner   string // what the condition is a part of: "property" or "action"
+	worded  bool   // a comment has words for some operand
 }
 
 func newPhrasing(src *sources, c tlc.Condition, witness bool) *phrasing {
-	p := &phrasing{src: src, Condition: c, mentioned: map[string]bool{}, witness: witness}
+	p := &phrasing{src: src, Condition: c, mentioned: map[string]bool{}, witness: witness, owner: "property"}
 	for _, n := range slices.Concat(c.Bound, c.Parameters) {
 		p.names = append(slices.DeleteFunc(p.names, func(outer tlc.Named) bool { return outer.Name == n.Name }), n)
 	}

@@ -31,6 +31,9 @@ func ValidateTraces(ctx context.Context, tool tlc.Tool, dir string, m Model, o t
 	if r, err := readModel(dir, m); err == nil { // TLC describes an error in the modules better
 		operators = operatorsInTLA(ctx, tool, r, &syntaxTrees{})
 	}
+	if cfg, err := m.readConfig(dir); err == nil {
+		o.Validation.Lazy = cfg.Names(config.Symmetry)
+	}
 	o.Dir, o.Module, o.Config = dir, m.Module, m.Cfg
 	res, err := runExtended(ctx, tool, o, operators.extension.and(extension{dropSections: modelCheckingOnly}))
 	if err != nil {
@@ -53,6 +56,9 @@ type TraceExplanation struct {
 	Harm  *Harm
 	Steps []tlc.Step // those of the result's history, with the specification's captions
 	Error string     // describes the result's EvaluationError
+
+	// These name the configuration's properties without liveness, its other properties, and its constraints.
+	Checked, Liveness, Ignored []string
 }
 
 // ExplainTrace puts a result of ValidateTraces into words, as for a counterexample.
@@ -64,9 +70,11 @@ func ExplainTrace(dir string, m Model, r tlc.TraceResult) (x TraceExplanation) {
 	}
 	addCaptions(dirs, root, x.Steps)
 	if e := r.Error; e != nil {
-		expression := excerpt.Line(newSources(dirs).expression(e.Span), 200)
-		x.Error = fmt.Sprintf("TLC cannot evaluate %s, at %s.tla:%d: %s", expression, e.Span.Module, e.Span.From.Line, excerpt.Line(e.Message, 400))
+		x.Error = describeTraceError(newSources(dirs), *e)
 	}
+	cfg, _ := m.readConfig(dir) // TLC has read it
+	x.Checked, x.Liveness = splitLiveness(cfg, r.Temporal)
+	x.Ignored = cfg.Constraints()
 	if r.Failure == nil {
 		return x
 	}
@@ -78,10 +86,35 @@ func ExplainTrace(dir string, m Model, r tlc.TraceResult) (x TraceExplanation) {
 	if r.Property == "" {
 		x.Harm.Statement = ""
 	}
-	if cfg, err := m.readConfig(dir); err == nil {
-		x.Harm.Hint = boundsHint(cfg, r.Bounds)
-	}
+	x.Harm.Hint = boundsHint(cfg, r.Bounds)
 	return x
+}
+
+// splitLiveness separates the properties that may have a liveness part from the others. TLC calls such a part by the name
+// of the innermost definition, so one that the configuration does not list may belong to any temporal property.
+func splitLiveness(cfg config.File, parts []string) (safety, liveness []string) {
+	temporal := cfg.Names(config.Property)
+	unlisted := slices.ContainsFunc(parts, func(part string) bool { return !slices.Contains(temporal, part) })
+	safety = cfg.Names(config.Invariant)
+	for _, name := range temporal {
+		if unlisted || slices.Contains(parts, name) {
+			liveness = append(liveness, name)
+		} else {
+			safety = append(safety, name)
+		}
+	}
+	return safety, liveness
+}
+
+// describeTraceError names the innermost expression that lies in one of the specification's own modules.
+func describeTraceError(src *sources, e tlc.EvaluationError) string {
+	at := e.Span
+	for _, span := range e.Spans() {
+		if src.expression(span) != "" {
+			at = span
+		}
+	}
+	return fmt.Sprintf("TLC cannot evaluate %s, at %s.tla:%d: %s", excerpt.Line(src.expression(at), 200), at.Module, at.From.Line, excerpt.Line(e.Message, 400))
 }
 
 // boundsHint says how to raise the constants that may only bound the model.
