@@ -62,6 +62,9 @@ func (m *moduleFlags) checkUsage(cmd *cobra.Command) error {
 
 // model finds the module and its configuration as "spec check" does. It writes a configuration with other constants below scratch.
 func (m *moduleFlags) model(cmd *cobra.Command, scratch string) (dir string, model models.Model, err error) {
+	if isConfigFile(m.module) && m.config == "" {
+		m.module, m.config = "", m.module
+	}
 	file := strings.TrimSuffix(m.module, ".tla") + ".tla"
 	if err := useEnclosingSpec(cmd, []string{cmp.Or(m.config, file)}); err != nil {
 		return "", model, err

@@ -62,7 +62,12 @@ type Condition struct {
 //	element  the array has the element or pair Logged where the set or function has Allowed
 //	extra    the set or function Allowed lacks the element or pair Logged
 //	missing  the array Logged lacks the element or pair Allowed
-type Mismatch struct{ Kind, Path, Logged, Allowed string }
+type Mismatch struct {
+	Kind, Path, Logged, Allowed string
+
+	Quantified bool // Path is the variable of a quantifier, and the condition is that quantifier's set
+	Quoted     bool // Logged is a string of digits, and Allowed has numbers
+}
 
 // Term is an expression with its value, as TLC prints it.
 type Term struct {

@@ -163,6 +163,9 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	if cause := context.Cause(ctx); errors.Is(cause, errThreadDied) {
 		res.Errors = append(res.Errors, cause.Error())
 	} else if cause != nil && o.Validation != nil {
+		if errors.Is(cause, context.DeadlineExceeded) {
+			cause = errors.New("the time limit is reached")
+		}
 		res.Reason = fmt.Sprintf("no verdict after %.0f s: %v", res.Seconds, cause)
 		return res, nil
 	} else if cause != nil {

@@ -127,7 +127,7 @@ func (e *encoder) fields() (action jsontext.Value, err error) {
 		case name == "format":
 			return nil, errors.New(`a trace for --module has no header; without --module, a trace is validated against the design that its header names`)
 		case !slices.Contains(eventFields, name):
-			return nil, fmt.Errorf("unknown field %q%s; an event has action, args and state", excerpt.Value(name), spelling.Hint(name, eventFields))
+			return nil, fmt.Errorf("unknown field %q%s; an event has only action, args and state", excerpt.Value(name), spelling.Hint(name, eventFields))
 		case kind == 0, kind == 'n' && name != "action":
 			err = in.SkipValue()
 		case name == "action" && kind == '"':

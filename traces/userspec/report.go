@@ -27,14 +27,14 @@ type Report struct {
 
 // Coverage says what a trace has left unchecked.
 type Coverage struct {
-	Actions     int      `json:"actions"`     // the alternatives of the next-state relation
-	Unused      []string `json:"unused"`      // those that never occurred
-	Uncompared  []string `json:"uncompared"`  // the variables of which no event has a value
-	Checked     []string `json:"checked"`     // the invariants, and the temporal properties without liveness
-	Liveness    []string `json:"liveness"`    // the other properties, whose liveness a finite trace cannot violate
-	Ignored     []string `json:"ignored"`     // the constraints
-	SilentSteps int      `json:"silentSteps"` // in the behaviour that matches
-	MostStates  int      `json:"mostStates"`  // the most states that were possible at one event
+	Actions     int      `json:"actions"`            // the alternatives of the next-state relation
+	Unused      []string `json:"unused"`             // those that never occurred
+	Uncompared  []string `json:"uncompared"`         // the variables of which no event has a value
+	Checked     []string `json:"checked,omitempty"`  // the invariants, and the temporal properties without liveness
+	Liveness    []string `json:"liveness,omitempty"` // the other properties, whose liveness a finite trace cannot violate
+	Ignored     []string `json:"ignored,omitempty"`  // the constraints
+	SilentSteps int      `json:"silentSteps"`        // in the behaviour that matches
+	MostStates  int      `json:"mostStates"`         // the most states that were possible at one event
 	// Partial is empty if the properties hold in every behaviour that matches. Otherwise it says why the search has followed only some.
 	Partial string `json:"partial,omitempty"`
 }

@@ -29,12 +29,11 @@ import tlc2.util.Context;
 /** The definitions with primes that the next-state relation uses. An event may name any of them. */
 final class ActionTable {
     /**
-     * @param id is the same for all entries of one name
      * @param symbol what the specification calls
      * @param definition what that stands for, which differs if the configuration overrides it
      * @param names those of both, with and without their instances
      */
-    record Entry(int id, SymbolNode symbol, OpDefNode definition, Set<String> names) {
+    record Entry(SymbolNode symbol, OpDefNode definition, Set<String> names) {
         String name() {
             return symbol.getName().toString();
         }
@@ -88,6 +87,7 @@ final class ActionTable {
     private final Tool tool;
     private final Map<SymbolNode, Entry> entries = new IdentityHashMap<>();
     private final Map<String, List<Entry>> byName = new LinkedHashMap<>();
+    private final Map<String, Boolean> withinInstances = new HashMap<>();
     private final Map<String, Integer> ids = new HashMap<>();
     private final Map<SemanticNode, Set<String>> below = new IdentityHashMap<>();
     /** The actions that are arguments of other operators. */
@@ -115,12 +115,30 @@ final class ActionTable {
         return byName.keySet();
     }
 
+    /** Returns the actions of a name, in whichever instance. */
     List<Entry> named(String name) {
-        return byName.getOrDefault(name, List.of());
+        return byName.getOrDefault(bareName(name), List.of());
     }
 
+    /** Reports whether an event may have the name. The relation In!Next \/ Out!Next has the actions In!Send and Send. */
+    boolean has(String name) {
+        return byName.containsKey(name) || withinInstances.computeIfAbsent(name, _ -> tool.getRootModule().getOpDef(name) != null
+                && entries.values().stream().anyMatch(e -> !instanceOf(e.name()).isEmpty() && name.startsWith(instanceOf(e.name()))
+                        && reaches(e.definition.getBody(), bareName(name))));
+    }
+
+    static String bareName(String name) {
+        return name.substring(name.lastIndexOf('!') + 1);
+    }
+
+    /** Returns "In!" for In!Send, and "" for Send. */
+    static String instanceOf(String name) {
+        return name.substring(0, name.lastIndexOf('!') + 1);
+    }
+
+    /** Numbers the actions, by their names with all instances. */
     int idOf(String name) {
-        return ids.get(name);
+        return ids.computeIfAbsent(name, _ -> ids.size());
     }
 
     /** Returns null if the operator, which stands for the definition, is no action. */
@@ -204,10 +222,9 @@ final class ActionTable {
             Set<String> names = new LinkedHashSet<>();
             for (String name : List.of(operator.getName().toString(), definition.getName().toString())) {
                 names.add(name);
-                names.add(name.substring(name.lastIndexOf('!') + 1));
+                names.add(bareName(name));
             }
-            ids.putIfAbsent(operator.getName().toString(), ids.size());
-            Entry entry = new Entry(idOf(operator.getName().toString()), operator, definition, names);
+            Entry entry = new Entry(operator, definition, names);
             entries.put(operator, entry);
             for (String name : names) {
                 byName.computeIfAbsent(name, _ -> new ArrayList<>()).add(entry);
@@ -245,7 +262,8 @@ final class ActionTable {
         OpDefNode definition = definitionOf(call.getOperator());
         Set<String> names = new LinkedHashSet<>();
         if (definition != null && !definition.getInRecursive()) {
-            names.addAll(alternatives(definition.getBody(), depth + 1));
+            String instance = instanceOf(definition.getName().toString());
+            alternatives(definition.getBody(), depth + 1).forEach(name -> names.add(name.equals(UNNAMED) ? name : instance + name));
         }
         boolean wraps = false;
         for (SemanticNode arg : call.getArgs()) {

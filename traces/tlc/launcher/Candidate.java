@@ -30,7 +30,7 @@ final class Candidate {
     private long fingerprint;
 
     /** The parent is null for an initial state. */
-    Candidate(Candidate parent, Steps.Step step, int event, int line, boolean silent) {
+    Candidate(ActionTable table, Candidate parent, Steps.Step step, int event, int line, boolean silent) {
         this.parent = parent;
         this.state = step.state();
         this.call = step.named();
@@ -41,9 +41,10 @@ final class Candidate {
         silentSteps = parent == null ? 0 : parent.silentSteps + (silent ? 1 : 0);
         BitSet actions = parent == null ? new BitSet() : parent.occurred;
         for (Steps.Call c = step.calls(); c != null; c = c.earlier()) {
-            if (!actions.get(c.action().id())) {
+            int id = table.idOf(c.name());
+            if (!actions.get(id)) {
                 actions = (BitSet) actions.clone();
-                actions.set(c.action().id());
+                actions.set(id);
             }
         }
         occurred = actions;

@@ -102,7 +102,15 @@ final class Matching {
     }
 
     static boolean matchesKey(Json.Text key, Value value) {
+        if (key.text().startsWith("<<") && componentsOf(value) != null) {
+            return withoutSpaces(key.text()).equals(withoutSpaces(value.toString()));
+        }
         return matches(key, value) || key.asKey() != null && matches(key.asKey(), value);
+    }
+
+    /** Removes the white space around the punctuation of a tuple in TLA+. */
+    private static String withoutSpaces(String tuple) {
+        return tuple.replaceAll("\\s*(<<|>>|,)\\s*", "$1");
     }
 
     /**

@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import tlc2.value.impl.IntValue;
 import tlc2.value.impl.RecordValue;
 import tlc2.value.impl.Value;
 
@@ -93,7 +94,15 @@ record Mismatch(String kind, String path, Json logged, Value allowed) {
         return found;
     }
 
-    Map<String, Object> describe() {
-        return Map.of("Kind", kind, "Path", path, "Logged", logged.toString(), "Allowed", Condition.shortened(allowed.toString()));
+    /** Reports whether the trace has a string of digits where the specification has numbers. */
+    boolean quotesNumber() {
+        boolean numbers = allowed instanceof IntValue || kind.equals("member") && allowed.toString().matches("(?s)Nat|Int|\\{?-?\\d.*");
+        return numbers && logged instanceof Json.Text t && t.text().matches("-?\\d+");
+    }
+
+    /** `quantified` says that the path is a quantifier's variable. */
+    Map<String, Object> describe(boolean quantified) {
+        return Map.of("Kind", kind, "Path", path, "Logged", logged.toString(), "Allowed", Condition.shortened(allowed.toString()),
+                "Quantified", quantified, "Quoted", quotesNumber());
     }
 }

@@ -183,7 +183,7 @@ final class Misses {
         } else {
             variables.addAll(new Vocabulary(tool).add(fault.range == null ? fault.node : fault.range, fault.scope.context()).variables);
         }
-        if (fault.range != null) {
+        if (fault.range != null && (fault.mismatch == null || !fault.mismatch.quotesNumber())) {
             addBounds(fault.range, fault.scope.context(), fault.mismatch != null);
         }
         if (fault.range != null && fault.mismatch == null) {
@@ -193,7 +193,7 @@ final class Misses {
         SemanticNode blamed = fault.range != null && Nodes.opcode(fault.node) == OPCODE_be ? fault.range : fault.node;
         Map<String, Object> condition = new Condition(evaluator, blamed, fault.scope, fault.want, "").describe();
         if (fault.mismatch != null) {
-            condition.put("Mismatch", fault.mismatch.describe());
+            condition.put("Mismatch", fault.mismatch.describe(blamed == fault.range));
         }
         if (unchanged || step.last() == 0) { // the terms do not explain the value
             condition.put("Terms", List.of());

@@ -52,6 +52,7 @@ final class Rejection {
         result.put("Enabled", enabled(closest.state));
         describe(misses, goal);
         addBoundsOfSilentActions(closest.state, misses);
+        addBoundsOfSilentActions(sources.getLast().state, misses); // it has the most silent steps
     }
 
     private void explain(Steps.Goal goal, TLCState from, Misses misses, long budget) {
@@ -141,7 +142,7 @@ final class Rejection {
         for (Candidate c : candidates) {
             Map<String, Object> step = new LinkedHashMap<>(Map.of("Line", c.line, "Silent", c.silent, "State", c.state.toString()));
             if (c.call != null) {
-                step.put("Action", c.call.action().name());
+                step.put("Action", c.call.name());
                 step.put("Arguments", before == null ? List.of() : arguments(c.call, before, c.state));
             }
             list.add(step);

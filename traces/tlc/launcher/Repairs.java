@@ -53,7 +53,8 @@ final class Repairs {
         repair(liveness, "Liveness", inMethods(new UseTheExcept(), "astToLiveAppl"));
 
         repair(neighbour("tlc2.tool.impl.ActionItemList"), "Tool",
-                inMethods(new UseTheExcept(), "getInitStatesAppl", "getNextStatesApplSwitch", "enabledApplImpl"));
+                inMethods(new UseTheExcept(), "getInitStatesAppl", "getNextStatesApplSwitch", "enabledApplImpl"),
+                inMethods(new AskBeforeSplitting(), ConstantDescs.INIT_NAME));
     }
 
     /** Returns a class that needs no repair. Only such a class can define others in its package. */
@@ -82,6 +83,19 @@ final class Repairs {
 
     private static boolean calls(CodeElement element, String method) {
         return element instanceof InvokeInstruction call && call.name().equalsString(method);
+    }
+
+    /** This changes no verdict; see Splitting. */
+    private static final class AskBeforeSplitting implements CodeTransform {
+        private static final ClassDesc ACTION = ClassDesc.of("tlc2.tool.Action");
+
+        @Override
+        public void accept(CodeBuilder code, CodeElement element) {
+            code.with(element);
+            if (calls(element, "getNextStateSpec")) {
+                code.invokestatic(ClassDesc.of("purgelab.Splitting"), "relation", MethodTypeDesc.of(ACTION, ACTION));
+            }
+        }
     }
 
     /**

@@ -38,6 +38,15 @@ record Scope(Context context, List<OpDefNode> path, List<Bound> bound, int state
         return new Scope(formula.con, List.of(), List.of(), 0, Mode.STEP, null);
     }
 
+    /** Returns the instances on the path, such as "Net!In!", or "". */
+    String instances() {
+        String names = "";
+        for (OpDefNode definition : path) {
+            names += ActionTable.instanceOf(definition.getName().toString());
+        }
+        return names;
+    }
+
     Scope with(Context inner) {
         return new Scope(inner, path, bound, state, mode, awaited);
     }

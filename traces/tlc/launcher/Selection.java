@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import tlc2.value.impl.BoolValue;
 import tlc2.value.impl.Enumerable;
 import tlc2.value.impl.FcnRcdValue;
@@ -49,7 +50,7 @@ final class Selection {
             eachWithin(filtered.inVal, set, logged, use);
         } else if (logged instanceof Json.Array || logged instanceof Json.Members) {
             eachCollection(set, logged, use);
-        } else {
+        } else if (!(set instanceof SetOfRcdsValue || set instanceof SetOfTuplesValue || set instanceof SetOfFcnsValue || set instanceof SubsetValue)) {
             eachAtom(set, logged, use);
         }
     }
@@ -132,23 +133,31 @@ final class Selection {
         }
     }
 
-    /** Returns what a logged function says about the value of each key, or null for a key that it leaves open. */
+    /**
+     * Returns what a logged function says about the value of each key, with null for a key that it leaves open. The whole is
+     * null if no function with these keys can match.
+     */
     private static Json[] partsOf(Json logged, Value[] keys) {
         Json[] parts = new Json[keys.length];
-        Value function = new FcnRcdValue(keys, keys, true);
         if (logged instanceof Json.Members object) {
             for (int i = 0; i < object.keys().length; i++) {
-                setOnlyMatch(parts, keys, object.keys()[i], object.values()[i]);
+                if (!setPart(parts, keys, object.keys()[i], object.values()[i])) {
+                    return null;
+                }
             }
             return parts;
         }
         Json[] items = ((Json.Array) logged).items();
-        if (items.length == keys.length && Values.isIndexed(function) && (Matching.isSequence(function) || !Arrays.stream(items).allMatch(Selection::isPair))) {
-            return items;
+        Value function = new FcnRcdValue(keys, keys, true);
+        boolean pairs = !Matching.isSequence(function) && Arrays.stream(items).allMatch(Selection::isPair);
+        if (items.length != keys.length || !pairs && !Values.isIndexed(function)) {
+            return null;
+        } else if (Values.isIndexed(function)) {
+            return pairs ? parts : items; // pairs can be the values, or the keys with the values
         }
         for (Json item : items) {
-            if (isPair(item) && !Values.isIndexed(function)) {
-                setOnlyMatch(parts, keys, ((Json.Array) item).items()[0], ((Json.Array) item).items()[1]);
+            if (!setPart(parts, keys, ((Json.Array) item).items()[0], ((Json.Array) item).items()[1])) {
+                return null;
             }
         }
         return parts;
@@ -158,20 +167,14 @@ final class Selection {
         return item instanceof Json.Array pair && pair.items().length == 2;
     }
 
-    /** A key that leaves fields out may stand for several, and then says nothing about any one of them. */
-    private static void setOnlyMatch(Json[] parts, Value[] keys, Json key, Json value) {
-        int found = -1;
-        for (int i = 0; i < keys.length; i++) {
-            if (key instanceof Json.Text text ? Matching.matchesKey(text, keys[i]) : Matching.matches(key, keys[i])) {
-                if (found >= 0) {
-                    return;
-                }
-                found = i;
-            }
+    /** Returns false if no key matches. A key that leaves fields out may match several, and then says nothing about any of them. */
+    private static boolean setPart(Json[] parts, Value[] keys, Json key, Json value) {
+        int[] found = IntStream.range(0, keys.length)
+                .filter(i -> key instanceof Json.Text text ? Matching.matchesKey(text, keys[i]) : Matching.matches(key, keys[i])).toArray();
+        if (found.length == 1) {
+            parts[found[0]] = value;
         }
-        if (found >= 0) {
-            parts[found] = value;
-        }
+        return found.length > 0;
     }
 
     private static Value[] repeated(Value set, int times) {
@@ -181,7 +184,9 @@ final class Selection {
     }
 
     private static void product(Value[] sets, Json[] logged, Function<Value[], Value> build, Consumer<Value> use) {
-        extend(new Value[sets.length], 0, sets, logged, parts -> use.accept(build.apply(parts.clone())));
+        if (logged != null) {
+            extend(new Value[sets.length], 0, sets, logged, parts -> use.accept(build.apply(parts.clone())));
+        }
     }
 
     private static void extend(Value[] parts, int i, Value[] sets, Json[] logged, Consumer<Value[]> use) {

@@ -33,11 +33,25 @@ import tlc2.value.impl.Value;
  * cannot call the event's action, and takes logged values in place of enumerating sets. TLC evaluates all other expressions.
  */
 final class Steps {
-    /** What an event asks for. The action is "" for the initial states. The arguments, and each variable's value, may be null. */
-    record Goal(String action, Json arguments, Json[] state) {}
+    /**
+     * What an event asks for. The arguments, the state and each variable's value may be null.
+     *
+     * @param name is "" for the initial states
+     * @param action the name without its instances
+     */
+    record Goal(String name, String action, Json arguments, Json[] state) {
+        Goal(String name, Json arguments, Json[] state) {
+            this(name, ActionTable.bareName(name), arguments, state);
+        }
 
-    /** A call of an action, with those that the step has made before it. */
-    record Call(ActionTable.Entry action, ExprOrOpArgNode[] arguments, Context context, Call earlier) {}
+        /** Reports whether the event names an action that is called within the given instances. */
+        boolean names(String instances, ActionTable.Entry called) {
+            return called.names().contains(name) || !instances.isEmpty() && name.startsWith(instances) && called.names().contains(name.substring(instances.length()));
+        }
+    }
+
+    /** A call of an action, under its name with all instances, and the calls that the step has made before it. */
+    record Call(String name, ActionTable.Entry action, ExprOrOpArgNode[] arguments, Context context, Call earlier) {}
 
     /** The state after a step, the call that its event names, and the last of all its calls. */
     record Step(TLCState state, Call named, Call calls) {}
@@ -108,8 +122,8 @@ final class Steps {
         List<Action> conjuncts = from == null ? spec.initial : List.of(tool.getNextStateSpec());
         ActionTable.Entry root = spec.actions.root;
         if (from != null && root != null) {
-            calls = new Call(root, new ExprOrOpArgNode[0], Context.Empty, null);
-            named = root.names().contains(goal.action) ? calls : null;
+            calls = new Call(root.name(), root, new ExprOrOpArgNode[0], Context.Empty, null);
+            named = goal.names("", root) ? calls : null;
         }
         Pending all = null;
         for (Action conjunct : conjuncts.reversed()) {
@@ -137,8 +151,9 @@ final class Steps {
         return rest != null && rest.reaches;
     }
 
+    /** Only an explanation needs the whole path of definitions. */
     private Scope enter(Scope s, OpDefNode definition, Context inner) {
-        return misses == null ? s.with(inner) : s.enter(definition, inner);
+        return misses == null && definition.getName().toString().indexOf('!') < 0 ? s.with(inner) : s.enter(definition, inner);
     }
 
     private void proceed(Pending rest) {
@@ -158,7 +173,7 @@ final class Steps {
             return;
         } else if (!to.allAssigned()) {
             String variable = to.getUnassigned().iterator().next().getName().toString();
-            throw new IllegalArgumentException((from == null ? "the initial predicate" : goal.action) + " gives the variable " + variable + " no value");
+            throw new IllegalArgumentException((from == null ? "the initial predicate" : goal.name) + " gives the variable " + variable + " no value");
         } else if (misses != null) {
             misses.completed();
         }
@@ -306,8 +321,9 @@ final class Steps {
         try {
             ActionTable.Entry action = from == null ? null : spec.actions.entryOf(e.getOperator(), definition);
             if (action != null) {
-                calls = new Call(action, e.getArgs(), s.context(), earlier);
-                if (named == null && action.names().contains(goal.action) && action.arrange(goal.arguments) != null) {
+                String instances = s.instances();
+                calls = new Call(instances.isEmpty() ? action.name() : instances + action.name(), action, e.getArgs(), s.context(), earlier);
+                if (named == null && goal.names(instances, action) && action.arrange(goal.arguments) != null) {
                     compareArguments(e, s);
                 }
             }

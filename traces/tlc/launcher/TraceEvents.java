@@ -13,7 +13,7 @@ final class TraceEvents {
     record Event(int line, Steps.Goal goal) {
         /** Returns the action with its logged arguments. */
         String text() {
-            return goal.action().isEmpty() ? INIT : goal.action() + (goal.arguments() == null ? "" : " " + Condition.shortened(goal.arguments().toString()));
+            return goal.action().isEmpty() ? INIT : goal.name() + (goal.arguments() == null ? "" : " " + Condition.shortened(goal.arguments().toString()));
         }
     }
 
@@ -31,10 +31,10 @@ final class TraceEvents {
     final EventFile file;
     /** The variables for which no event has a value. */
     final Set<String> uncompared;
-    /** The number of events other than Init, and whether any has an argument. */
+    /** The number of events other than Init. */
     int steps;
-    boolean comparesArguments;
 
+    private boolean comparesArguments;
     private final Specification spec;
 
     /** Reads all events once, and throws UnknownName for the first that does not fit the specification. */
@@ -58,12 +58,17 @@ final class TraceEvents {
         }
     }
 
+    /** Reports whether some event has the value of an argument or a variable. */
+    boolean compares() {
+        return comparesArguments || uncompared.size() < spec.variables.size();
+    }
+
     private boolean isInitial(EventFile.Event event) {
         return event.action().equals(INIT) && spec.actions.named(INIT).isEmpty();
     }
 
     static void checkAction(Specification spec, String name, int line) {
-        if (spec.actions.named(name).isEmpty()) {
+        if (!spec.actions.has(name)) {
             String kind = spec.tool.getRootModule().getOpDef(name) == null ? "action" : "definition";
             throw new UnknownName(name.equals(INIT) ? "init" : kind, line, name, "", spec.actions.names());
         }

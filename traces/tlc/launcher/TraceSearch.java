@@ -63,7 +63,7 @@ final class TraceSearch {
         checkpoint = new Checkpoint(0, trace.file.start, null);
         width = settings.maxStates;
         Map<String, Object> result = attempt(Mode.FIRST);
-        while (isOpen(result) && (long) width * WIDENING * WIDENING <= settings.maxStates) {
+        while (isOpen(result) && trace.compares() && (long) width * WIDENING * WIDENING <= settings.maxStates) {
             width *= WIDENING;
             result = attempt(Mode.PARTIAL);
         }
@@ -220,7 +220,7 @@ final class TraceSearch {
         TLCState from = source == null ? null : source.state;
         Steps generator = new Steps(spec, goal, from, step -> {
             steps++;
-            Candidate next = new Candidate(source, step, index, line, silent);
+            Candidate next = new Candidate(spec.actions, source, step, index, line, silent);
             // Each step must pass its checks, but each state only once.
             if (check(from == null ? spec.initialChecks : spec.stepChecks, from, next) && !reached.contains(next) && check(spec.invariants, from, next)) {
                 reached.add(next);

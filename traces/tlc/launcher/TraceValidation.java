@@ -92,9 +92,11 @@ final class TraceValidation {
         Set<String> vetoed = (Set<String>) StaticState.field(SpecProcessor.class, "vetos").get(null);
         List<String> added = lazy.stream().filter(name -> !vetoed.contains(name)).toList();
         vetoed.addAll(added);
+        Splitting.enabled = false;
         try {
             return new FastTool(module, config, new SimpleFilenameToStream());
         } finally {
+            Splitting.enabled = true;
             added.forEach(vetoed::remove);
         }
     }
@@ -105,7 +107,7 @@ final class TraceValidation {
         result.putAll(new TraceSearch(spec, settings, trace).run());
         result.put("Steps", trace.steps);
         result.put("Uncompared", List.copyOf(trace.uncompared));
-        result.put("Compares", trace.comparesArguments || trace.uncompared.size() < spec.variables.size());
+        result.put("Compares", trace.compares());
         result.put("Temporal", List.of(spec.tool.getImpliedTemporalNames()));
         String random = spec.vocabulary().random;
         if (random != null) {

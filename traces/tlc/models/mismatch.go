@@ -18,10 +18,16 @@ func (p *phrasing) mismatch(part *FailedPart) {
 	allowed := operand{}.notation(parsed(m.Allowed))
 	logged := excerpt.Message(m.Logged)
 	part.Actual, part.Expected = logged, allowed
+	if m.Quoted {
+		logged += " (a string, not a number)"
+	}
+	if m.Quantified {
+		part.Expression = m.Path + ` \in ` + part.Expression
+	}
 	switch m.Kind {
 	case "member":
 		part.Expected = "an element of " + allowed
-		part.Sentence = fmt.Sprintf("the trace has %s for %s, but the specification allows only an element of %s", logged, m.Path, allowed)
+		part.Sentence = fmt.Sprintf("the trace has %s = %s, but the specification allows only an element of %s", m.Path, logged, allowed)
 	case "key":
 		part.Sentence = fmt.Sprintf("the trace has the key %s in %s, but the specification has no such key in %s", logged, m.Path, allowed)
 	case "element":

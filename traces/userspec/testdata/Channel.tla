@@ -1,0 +1,9 @@
+------------------------------ MODULE Channel ------------------------------
+EXTENDS Integers, Sequences
+CONSTANT Capacity
+VARIABLE queue
+Init == queue = <<>>
+Send(m) == Len(queue) < Capacity /\ queue' = Append(queue, m)
+Receive(m) == queue # <<>> /\ m > 0 /\ queue' = Tail(queue)
+Next == (\E m \in 1 .. 2 : Send(m)) \/ Receive(Head(queue))
+=============================================================================
