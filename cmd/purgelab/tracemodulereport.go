@@ -68,7 +68,7 @@ func coverageLines(c *userspec.Coverage) []string {
 		}
 	}
 	add("properties that hold", c.Checked)
-	add("properties that hold except for their liveness, which is not checked", c.Liveness)
+	add("properties of which at most the safety part was checked, and not the liveness", c.Liveness)
 	add("constraints that were ignored", c.Ignored)
 	if c.Partial != "" && len(c.Checked)+len(c.Liveness) > 0 {
 		lines = append(lines, "the properties were checked in only some of the behaviours that match: "+c.Partial)

@@ -11,6 +11,8 @@ import (
 // of that counterexample.
 type Failure struct {
 	Formula string
+	// Action is set if no step matches an event of a trace. It is the name in that event, without its instances.
+	Action string
 	// Conditions holds the expression at fault. If the formula allows alternatives, all of them fail, and
 	// Conditions has an expression for each of those that come closest. Others counts the rest.
 	Conditions []Condition

@@ -64,7 +64,7 @@ func summary(r Report) string {
 		parts[0] += fmt.Sprintf(" at %d", x.Line)
 		parts = append(parts, x.Summary, x.Reason, x.Harm.Problem, "hint: "+x.Harm.Hint+".", "enabled: "+strings.Join(x.Enabled, ", ")+".")
 		for _, p := range x.Harm.Parts {
-			parts = append(parts, "fails: "+p.Expression)
+			parts = append(parts, "fails: "+p.Expression, "part: "+p.Statement+".")
 		}
 	}
 	if r.Coverage != nil {
@@ -154,7 +154,7 @@ func TestBoundsOfTheModel(t *testing.T) {
 func TestFormsOfActions(t *testing.T) {
 	requireVerdicts(t, optionsFor(t, "Shapes"),
 		is(`In!Send(2); Out!Send(="m":1); Receive(1) "in":[2],"out":[]`, "pass", "Unused:[In!Receive Up Wrap Pass Show Hide Halve Jump Rest]"),
-		is(`In!Send(2); Out!Receive`, "fail at 2", "fails: queue # <<>>"),
+		is(`In!Send(2); Out!Receive`, "fail at 2", "fails: queue # <<>>", "part: ."),
 		is(`In!Send(2); In!Receive(1)`, "fail at 2", "the trace has m = 1, but the specification allows only 2"),
 		is(`Init "n":1; Up; Wrap "n":0`, "pass"),
 		is(`Init "n":1; Wrap`, "fail at 2", "fails: ~(n < top)"),

@@ -17,7 +17,7 @@ public final class Launcher {
     public static void main(String[] args) throws Exception {
         disableNetwork();
         Repairs.apply();
-        if (TraceValidation.isRequested(args)) {
+        if (args.length > 0 && args[0].equals(TraceValidation.FLAG)) {
             System.exit(TraceValidation.run(args));
         }
         String formulas = System.getProperty(EXPLAIN, "");

@@ -63,7 +63,7 @@ final class Rejection {
         result.put("Bounds", misses.bounds);
         result.put("Read", misses.variables);
         try {
-            result.put("Failure", Map.of("Formula", goal.action(), "Conditions", misses.describe(),
+            result.put("Failure", Map.of("Action", goal.action(), "Conditions", misses.describe(),
                     "Together", misses.closest() != null && misses.closest().stage() == Misses.Stage.EFFECTS));
         } catch (RuntimeException e) {
             result.put("Failure", Map.of("Problem", EvaluationError.message(e)));

@@ -78,7 +78,7 @@ public final class Session {
     }
 
     private static int check(String formulas, String[] arguments) throws ReflectiveOperationException {
-        if (TraceValidation.isRequested(arguments)) {
+        if (arguments[0].equals(TraceValidation.FLAG)) {
             return TraceValidation.run(arguments);
         }
         Counterexample counterexample = Counterexample.record();

@@ -29,11 +29,8 @@ import util.SimpleFilenameToStream;
  * The files in the directory are named 0, 1 and so on. TLC's arguments end with the configuration and the module.
  */
 final class TraceValidation {
+    static final String FLAG = "-validate";
     private static final int OWN_ARGUMENTS = 7;
-
-    static boolean isRequested(String[] args) {
-        return args.length > 0 && args[0].equals("-validate");
-    }
 
     /** Returns an exit code of TLC. */
     static int run(String[] args) {

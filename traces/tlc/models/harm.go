@@ -76,7 +76,12 @@ func explainFailure(dirs []string, property string, failure *tlc.Failure) *Harm 
 		for i, d := range c.Path {
 			// A property may only stand for one of the same name in an instance.
 			name := bareName(d)
-			switch statement := excerpt.Message(src.statement(d)); {
+			statement := excerpt.Message(src.statement(d))
+			// The comments of the definitions around an event's action are not about that event.
+			if property == "" && !slices.ContainsFunc(c.Path[:i+1], func(d tlc.Definition) bool { return bareName(d) == failure.Action }) {
+				statement = ""
+			}
+			switch {
 			case i == 0 || name == failure.Formula && len(part.Definitions) == 1:
 				h.Statement, part.Definitions = cmp.Or(h.Statement, statement), []string{failure.Formula}
 			case statement != "" && (part.Statement == "" || src.isAction(d)):
