@@ -165,15 +165,24 @@ func (e *encoder) value(out []byte, in *jsontext.Decoder) ([]byte, error) {
 	case '"':
 		return binary.AppendUvarint(append(out, '"'), uint64(e.text(raw, false))), nil
 	case '0':
-		n, err := strconv.ParseFloat(string(raw), 64)
-		if err != nil || n != math.Trunc(n) || n < math.MinInt32 || n > math.MaxInt32 {
+		n, ok := integer(raw)
+		if !ok {
 			return nil, fmt.Errorf("%s is %s, but TLC has only the integers from %d to %d", place(in), excerpt.Name(string(raw)), math.MinInt32, math.MaxInt32)
 		}
-		return binary.AppendUvarint(append(out, '0'), uint64(uint32(int32(n)))), nil
+		return binary.AppendUvarint(append(out, '0'), uint64(uint32(n))), nil
 	case 'n':
 		return nil, fmt.Errorf(`%s is null, which TLA+ does not have: write [] for an empty collection, a model value such as "Nil" by its name, or leave the value out`, place(in))
 	}
 	return append(out, byte(kind)), nil
+}
+
+// integer parses a JSON number that is an integer of 32 bits, which may be written as 2.0 or 2e3.
+func integer(raw jsontext.Value) (int32, bool) {
+	if n, err := strconv.ParseInt(string(raw), 10, 32); err == nil {
+		return int32(n), true
+	}
+	n, err := strconv.ParseFloat(string(raw), 64)
+	return int32(n), err == nil && n == math.Trunc(n) && n >= math.MinInt32 && n <= math.MaxInt32
 }
 
 // place names the value that has just been read.

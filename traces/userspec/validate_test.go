@@ -279,6 +279,14 @@ func TestLimitOfStates(t *testing.T) {
 	o.MaxStates = 301
 	idle := `Init "owner":"a"; Jump; ` + strings.Repeat(`Pass; `, 10)
 	requireVerdicts(t, o, is(idle+`Show "published":300`, "pass", "Partial:}"), is(idle+`Show "published":301`, "fail at 13"))
+
+	// If the specification can violate an invariant, so may the states that were left out.
+	o = optionsFor(t, "Account")
+	o.MaxStates = 2
+	requireVerdicts(t, o,
+		is(`Withdraw(1); Report(0); Deposit; Deposit`, "undecided", "can violate a property"),
+		is(`Withdraw(1); Deposit; Report(2)`, "undecided at 2", "--max-states"),
+	)
 }
 
 func TestTimeLimit(t *testing.T) {

@@ -1,12 +1,11 @@
 package purgelab;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Reads the events of one trace, one at a time. events.go writes the file, and describes its format. */
+/** Reads the events of one trace, one at a time. userspec/events.go writes the file, and describes its format. */
 final class EventFile {
     /** The arguments and the state are null if they are left out. */
     record Event(int line, String action, Json arguments, Json.Members state) {}
@@ -14,39 +13,41 @@ final class EventFile {
     private static final Json TRUE = new Json.Bool(true);
     private static final Json FALSE = new Json.Bool(false);
 
-    private final ByteBuffer in;
+    private final byte[] in;
+    private int at;
     private final Json.Text[] texts;
     final int events;
     /** The position of the first event. */
     final int start;
 
     EventFile(Path file) throws IOException {
-        in = ByteBuffer.wrap(Files.readAllBytes(file));
+        in = Files.readAllBytes(file);
         events = number();
         texts = new Json.Text[number()];
         for (int i = 0; i < texts.length; i++) {
-            byte[] text = new byte[number()];
-            in.get(text);
-            texts[i] = new Json.Text(new String(text, StandardCharsets.UTF_8), value());
+            int length = number();
+            String text = new String(in, at, length, StandardCharsets.UTF_8);
+            at += length;
+            texts[i] = new Json.Text(text, value());
         }
-        start = in.position();
+        start = at;
     }
 
     int position() {
-        return in.position();
+        return at;
     }
 
     void seek(int position) {
-        in.position(position);
+        at = position;
     }
 
     /** Returns null after the last event. */
     Event next() {
-        return in.hasRemaining() ? new Event(number(), texts[number()].text(), value(), (Json.Members) value()) : null;
+        return at < in.length ? new Event(number(), texts[number()].text(), value(), (Json.Members) value()) : null;
     }
 
     private Json value() {
-        return switch (in.get()) {
+        return switch (in[at++]) {
             case 'n' -> null;
             case 't' -> TRUE;
             case 'f' -> FALSE;
@@ -54,12 +55,12 @@ final class EventFile {
             case '"' -> texts[number()];
             case '[' -> array();
             case '{' -> members();
-            default -> throw new IllegalStateException("the file of events is damaged at byte " + in.position());
+            default -> throw new IllegalStateException("the file of events is damaged at byte " + at);
         };
     }
 
     private Json array() {
-        Json[] items = new Json[in.getInt()];
+        Json[] items = new Json[size()];
         for (int i = 0; i < items.length; i++) {
             items[i] = value();
         }
@@ -67,7 +68,7 @@ final class EventFile {
     }
 
     private Json members() {
-        Json.Text[] keys = new Json.Text[in.getInt()];
+        Json.Text[] keys = new Json.Text[size()];
         Json[] values = new Json[keys.length];
         for (int i = 0; i < keys.length; i++) {
             keys[i] = texts[number()];
@@ -76,10 +77,14 @@ final class EventFile {
         return new Json.Members(keys, values);
     }
 
+    private int size() {
+        return in[at++] << 24 | (in[at++] & 0xff) << 16 | (in[at++] & 0xff) << 8 | in[at++] & 0xff;
+    }
+
     private int number() {
         int n = 0;
         for (int shift = 0; ; shift += 7) {
-            byte b = in.get();
+            byte b = in[at++];
             n |= (b & 0x7f) << shift;
             if (b >= 0) {
                 return n;
