@@ -21,7 +21,6 @@ import (
 // moduleFlags holds the flags with which "purgelab trace validate" takes any module.
 type moduleFlags struct {
 	module, config string
-	settings       []string
 	html           string
 	options        userspec.Options
 }
@@ -30,7 +29,7 @@ func (m *moduleFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&m.module, "module", "", "validate against this `FILE.tla`, or the module of that name, instead of a built-in design")
 	f.StringVar(&m.config, "config", "", "the module's configuration `FILE.cfg` (default: the one of the same name beside it)")
-	f.StringArrayVar(&m.settings, "set", nil, "override a constant of the configuration, such as a bound, as `NAME=VALUE` (repeatable)")
+	f.StringArrayVar(&m.options.Settings, "set", nil, "override a constant of the configuration, such as a bound, as `NAME=VALUE` (repeatable)")
 	f.StringSliceVar(&m.options.Silent, "silent", nil, "the `ACTIONS` that may occur without an event, separated by commas")
 	f.IntVar(&m.options.MaxSilent, "max-silent", userspec.DefaultMaxSilent, "the most silent steps between two events")
 	f.IntVar(&m.options.MaxStates, "max-states", userspec.DefaultMaxStates, "the most possible states to follow at one event")
@@ -82,7 +81,7 @@ func (m *moduleFlags) model(cmd *cobra.Command, scratch string) (dir string, mod
 	if model, err = models.FromFile(dir, manifest, config, m.module); err != nil {
 		return "", model, &exitError{exitUsage, err}
 	}
-	if model, err = models.Override(dir, model, m.settings, scratch); err != nil {
+	if model, err = models.Override(dir, model, m.options.Settings, scratch); err != nil {
 		return "", model, usageError("--set %w", err)
 	}
 	return dir, model, nil

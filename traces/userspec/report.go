@@ -2,6 +2,7 @@ package userspec
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -94,12 +95,30 @@ func (o Options) report(t *Trace, r tlc.TraceResult) Report {
 			out.Reason = fmt.Sprintf("no behaviour that was found matches up to %s, but %s", lineText(r.Line), gap)
 		} else if r.Line == 0 && r.Outcome == tlc.Stuck {
 			out.Reason = "the specification has no initial state"
+		} else if bound := o.unconfirmedBound(r); bound != "" {
+			out.Reason = fmt.Sprintf("%[1]s is wrong unless %[2]s only bounds the model; raise that constant, or confirm it as a limit of the system with --set %[2]s=%[3]s",
+				lineText(r.Line), bound, excerpt.Line(r.Bounds[bound], 60))
 		} else {
 			out.Verdict = tlc.Fail
 			out.Judged++
 		}
 	}
 	return out
+}
+
+// unconfirmedBound returns a constant on which the refusal of an event depends and that the user has not set, or "". A bound
+// for model checking, as in end < MaxEnd, cannot be told from a real limit, such as the capacity of a queue.
+func (o Options) unconfirmedBound(r tlc.TraceResult) string {
+	for _, name := range slices.Sorted(maps.Keys(r.Bounds)) {
+		sets := func(setting string) bool {
+			given, _, _ := strings.Cut(setting, "=")
+			return strings.TrimSpace(given) == name
+		}
+		if r.Outcome == tlc.Stuck && !slices.ContainsFunc(o.Settings, sets) {
+			return name
+		}
+	}
+	return ""
 }
 
 func (o Options) coverage(r tlc.TraceResult, x models.TraceExplanation) *Coverage {

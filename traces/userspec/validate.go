@@ -44,6 +44,10 @@ type Options struct {
 	Spec  string       // the directory of the specification whose modules the model may import
 	Model models.Model // the module and the configuration
 
+	// Settings are the NAME=VALUE with which the user has changed or confirmed constants of Model. Any other constant may
+	// only bound the model, so it rejects no trace.
+	Settings []string
+
 	Silent    []string // the actions that need no event
 	MaxSilent int      // the most steps of those in a row; 0 means DefaultMaxSilent
 	MaxStates int      // the most states that are kept for one event; 0 means DefaultMaxStates

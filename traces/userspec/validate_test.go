@@ -35,7 +35,7 @@ func optionsFor(t testing.TB, config string, settings ...string) Options {
 	require.NoError(t, err)
 	m, err = models.Override(dir, m, settings, t.TempDir())
 	require.NoError(t, err)
-	return Options{Spec: dir, Model: m, Timeout: 2 * time.Minute}
+	return Options{Spec: dir, Model: m, Settings: settings, Timeout: 2 * time.Minute}
 }
 
 // traceOf reads a trace in a short form. Semicolons separate the events, and each is an action, its arguments in
@@ -105,7 +105,7 @@ func requireVerdicts(t *testing.T, o Options, cases ...verdictCase) {
 }
 
 func TestEventsAreStepsOfNext(t *testing.T) {
-	requireVerdicts(t, optionsFor(t, "Gateway"),
+	requireVerdicts(t, optionsFor(t, "Gateway", "MaxEnd=2"),
 		is(`Produce "end":1; Probe(="g":1,"o":1) "call":{"1":{"pc":"read"}}; Read(1); Store "stored":1`, "pass",
 			"Unused:[Recreate Land TimeOut Refresh ListOffsets]", "Uncompared:[asked cache cut earliest id late]",
 			"Checked:[AckedRemovalStays NoDeletedRecord NoFreshLoss]"),
@@ -137,12 +137,15 @@ func TestTraceMustCompareSomething(t *testing.T) {
 func TestBoundsOfTheModel(t *testing.T) {
 	const hint = "if MaxEnd = 2 only bounds the model, the trace may be right: raise it with --set MaxEnd=1000000"
 	long := []string{`Produce; Produce; Produce "end":3`, `Produce; Produce; Probe(1,3)`, `Produce; Produce; Probe(1) "asked":3`}
-	requireVerdicts(t, optionsFor(t, "Gateway"), is(long[0], "fail at 3", hint), is(long[1], "fail at 3", hint), is(long[2], "fail at 3", hint))
+	const doubt = "line 3 is wrong unless MaxEnd only bounds the model"
+	requireVerdicts(t, optionsFor(t, "Gateway"),
+		is(long[0], "undecided at 3", hint, doubt), is(long[1], "undecided at 3", hint, doubt), is(long[2], "undecided at 3", hint, doubt))
+	requireVerdicts(t, optionsFor(t, "Gateway", "MaxEnd=2"), is(long[0], "fail at 3", hint), is(long[1], "fail at 3", hint), is(long[2], "fail at 3", hint))
 	requireVerdicts(t, optionsFor(t, "Gateway", "MaxEnd=2000000000"), is(long[0]+"; Probe(1,3)", "pass"), is(long[1], "fail at 3", "fails: o <= end"))
 
 	o := optionsFor(t, "Gateway")
 	o.Silent = []string{"Produce"}
-	requireVerdicts(t, o, is(`Refresh "end":3`, "fail at 1", hint))
+	requireVerdicts(t, o, is(`Refresh "end":3`, "undecided at 1", hint))
 
 	// Each of the constraints, the view and the symmetry would lose the states that these traces need.
 	requireVerdicts(t, optionsFor(t, "Shapes", "Nodes={a,b,c,d,e,f,g,h,i,j,k,l,m}"),

@@ -41,7 +41,6 @@ final class Misses {
 
     private static final Comparator<Miss> CLOSEST = Comparator.comparing(Miss::stage).reversed()
             .thenComparing(Miss::mismatches).thenComparing(miss -> miss.stage == Stage.EFFECTS ? 0 : -miss.conjuncts);
-    private static final Set<String> BOUNDING = Set.of("<", ">", "\\leq", "\\geq", "/=", "\\in", "\\subseteq", "empty");
     private static final int MAX_CONDITIONS = 3;
 
     private final Tool tool;
@@ -205,13 +204,24 @@ final class Misses {
     void blame(Finding finding) {
         for (Condition condition : finding.conditions()) {
             variables.addAll(new Vocabulary(tool).add(condition.node(), condition.scope().context()).variables);
-            if (BOUNDING.contains(condition.relation()) || !condition.want() && condition.relation().equals("=")) {
-                SemanticNode[] operands = condition.operands();
-                for (SemanticNode operand : operands) {
-                    addBounds(operand, condition.scope().context(), condition.relation().equals("\\in") && operand == operands[1]);
-                }
+            for (SemanticNode operand : tooSmall(condition)) {
+                addBounds(operand, condition.scope().context(), condition.relation().equals("\\in"));
             }
         }
+    }
+
+    /** Returns the operands of a false condition that may make it true by growing. A quorum, for example, is no bound. */
+    private static List<SemanticNode> tooSmall(Condition condition) {
+        List<SemanticNode> operands = List.of(condition.operands());
+        boolean want = condition.want();
+        return switch (condition.relation()) {
+            case "<", "\\leq" -> List.of(operands.get(want ? 1 : 0));
+            case ">", "\\geq" -> List.of(operands.get(want ? 0 : 1));
+            case "\\in", "\\subseteq" -> want ? List.of(operands.get(1)) : List.of();
+            case "/=", "empty" -> want ? operands : List.of();
+            case "=" -> want ? List.of() : operands;
+            default -> List.of();
+        };
     }
 
     /** Adds the numbers, and perhaps the sets, among the constants on which an expression depends. */
