@@ -10,8 +10,9 @@
 // values that the contract leaves to the implementation, such as the timestamp of an append
 // or the number of a new session. ChoiceOf takes them from a recorded reply.
 //
-// The package does not search for a linearization; package search does that on the models of
-// package broker. Verify checks the order that a search found or a certificate lists.
+// Porcupine searches this model for a linearization, and assumes none of its rules. The fast
+// search runs on the models of package broker, which share no rule with this one. Verify checks
+// the order that either has found or a certificate lists.
 //
 // The model:
 //
@@ -30,6 +31,17 @@
 //	session_usage.go       finds the sessions that can affect a reply
 //	omitted.go             finds the reply fields that a history does not record
 //	removals.go            finds when messages may have been removed
+//	effects.go             finds what the replies show of the removals
 //	partition.go           prepares operations for package broker, and converts orders back
 //	describe.go            formats requests and replies
+//
+// Porcupine's search:
+//
+//	search_porcupine.go    the passes, and the order of the operations that have a reply
+//	search_optional.go     executions without a reply
+//	search_incarnation.go  the state from which a new incarnation continues
+//	search_deadline.go     a bound on the delay of accepted purges
+//	search_guide.go        what replies show of the executions without one
+//	search_ceiling.go      what they show of the earlier states
+//	indexset.go            sets of executions
 package model

@@ -28,7 +28,7 @@ type executor struct {
 }
 
 func newExecutor(sem Semantics, ops []*operation.Op) *executor {
-	e := &executor{sem: sem, ops: ops, usage: sessionUsageOf(sem, ops), removals: removalsOf(ops)}
+	e := &executor{sem: sem, ops: ops, usage: sessionUsageOf(sem, ops), removals: removalsOf(sem, ops)}
 	e.firstIncarnation, e.reincarnated = firstIncarnation(ops)
 	e.bare, e.untimed = omittedFields(ops)
 	for _, o := range ops {
@@ -41,6 +41,20 @@ func newExecutor(sem Semantics, ops []*operation.Op) *executor {
 }
 
 func (e *executor) initial() *State { return e.usage.withPreexisting(Create(e.firstIncarnation)) }
+
+// needsReply reports whether the model must give the recorded reply for o.
+//
+// A purge may be acknowledged before it is applied. The model must then match that acknowledgement,
+// unless the partition restarts as a new incarnation during the history. In that case
+// the purge may be applied, lost and applied again, so any reply is acceptable.
+func (e *executor) needsReply(o *operation.Op) bool {
+	return answered(o) || promised(o) && !e.reincarnated
+}
+
+// hasIntent reports whether o is a purge that names the generation which it begins.
+func (e *executor) hasIntent(o *operation.Op) bool {
+	return o.F == operation.Purge && o.Ask.Intent != 0 && e.sem.Numbering == Restart
+}
 
 // execute runs r, the request of o, on the sequential model in state s, and returns the next state and the reply. To
 // keep the state small, it omits the client sessions whose deduplication never matters in this history.
@@ -60,9 +74,25 @@ func (e *executor) execute(s *State, o *operation.Op, r op.Request, c Choice) (*
 // "" if they match. It ignores the fields that the history does not record. A reply that says the
 // polled records were removed (op.Gone) is accepted only if a purge or a deletion can explain it.
 func (e *executor) differs(o *operation.Op, r *op.Request, want, got *op.Reply) string {
-	if got.Code == op.Gone && !e.usage.sequenced[o.Ask.Session] && !e.removals.within(o.Call, o.Return) {
+	if e.goneWithoutRemoval(o, got) {
 		return notRemoved
 	}
+	w := e.asRecorded(o, want, got)
+	return Differs(r, &w, got)
+}
+
+// matches reports whether differs would return "", and is much faster where it would not.
+func (e *executor) matches(o *operation.Op, r *op.Request, want, got *op.Reply) bool {
+	w := e.asRecorded(o, want, got)
+	return firstDifference(r, &w, got) == noField && !e.goneWithoutRemoval(o, got)
+}
+
+func (e *executor) goneWithoutRemoval(o *operation.Op, got *op.Reply) bool {
+	return got.Code == op.Gone && !e.usage.sequenced[o.Ask.Session] && !e.removals.within(o.Call, o.Return)
+}
+
+// asRecorded returns the model's reply, in which the fields that the history does not record are those of got.
+func (e *executor) asRecorded(o *operation.Op, want, got *op.Reply) op.Reply {
 	w := *want
 	switch {
 	case o.Partial():
@@ -80,7 +110,7 @@ func (e *executor) differs(o *operation.Op, r *op.Request, want, got *op.Reply) 
 			w.Records[i].Timestamp = 0
 		}
 	}
-	return Differs(r, &w, got)
+	return w
 }
 
 // mayBeOvertaken reports whether purge o may have been answered ok although its precondition (the

@@ -3,7 +3,10 @@ package model
 import (
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
 	"purgelab/model/op"
+	"purgelab/model/search"
 )
 
 // chunkSize is the number of messages per chunk. It balances the two costs of branching a
@@ -45,7 +48,7 @@ func (l log) append(batch []op.Payload, ts op.Timestamp) log {
 			c.used++
 		}
 		l.n++
-		l.hash = mix(mix(l.hash, hashString(string(p))), uint64(ts))
+		l.hash = mix(mix(l.hash, xxhash.Sum64String(string(p))), uint64(ts))
 	}
 	return l
 }
@@ -121,18 +124,5 @@ func (l log) equal(o log) bool {
 	return true
 }
 
-// mix folds v into h; the constants are those of splitmix64.
-func mix(h, v uint64) uint64 {
-	h = (h ^ v) + 0x9e3779b97f4a7c15
-	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
-	h = (h ^ h>>27) * 0x94d049bb133111eb
-	return h ^ h>>31
-}
-
-func hashString(s string) uint64 { // FNV-1a
-	h := uint64(14695981039346656037)
-	for i := 0; i < len(s); i++ {
-		h = (h ^ uint64(s[i])) * 1099511628211
-	}
-	return h
-}
+// mix folds v into the hash h.
+func mix(h, v uint64) uint64 { return search.Mix(h, v) }

@@ -117,7 +117,8 @@ func (p *Proof) Place(x Placed) error {
 	if reason == "" && x.As != Cut {
 		p.latestCall = max(p.latestCall, o.Call)
 		before := p.state
-		if reason = p.step(o, x); reason == "" && p.incarnations != nil {
+		p.state, reason = p.stepFrom(before, o, x)
+		if reason == "" && p.incarnations != nil {
 			p.incarnations.recordEntry(p, x, before)
 		}
 	}
@@ -148,8 +149,8 @@ func (p *Proof) admit(i int32) string {
 		return "only operations of unknown outcome can come between keep= and its new-incarnation"
 	}
 	p.placed[i] = true
-	if p.incarnations != nil && p.incarnations.pending == o {
-		return p.incarnations.checkAgreedPrefix(p.state, o)
+	if t := p.incarnations; t != nil && t.pending == o && !t.logless {
+		return checkAgreedPrefix(p.state, t.current.served, t.final[p.state.incarnation], o)
 	}
 	return ""
 }
@@ -165,26 +166,16 @@ func (p *Proof) Complete() error {
 	return nil
 }
 
-// needsReply reports whether the model must give the recorded reply for o.
-//
-// A purge may be acknowledged before it is applied. The model must then match that acknowledgement,
-// unless the partition restarts as a new incarnation during the history. In that case
-// the purge may be applied, lost and applied again, so any reply is acceptable.
-func (p *Proof) needsReply(o *operation.Op) bool {
-	return answered(o) || promised(o) && p.incarnations == nil
-}
-
-// step executes operation o on the model as x, the next element of the linearization being verified.
-// It describes how the recorded reply differs from the model's, or returns "" if they match.
-func (p *Proof) step(o *operation.Op, x Placed) (reason string) {
+// stepFrom executes operation o in state s as x, an element of the linearization being verified. It returns the next
+// state, and describes how the recorded reply differs from the model's. The reason is "" if they match.
+func (p *Proof) stepFrom(s *State, o *operation.Op, x Placed) (next *State, reason string) {
 	request := o.ReplicaRequest()
 	if !p.needsReply(o) || x.As == Again {
-		p.state, _ = p.execute(p.state, o, request, x.choice())
-		return ""
+		next, _ = p.execute(s, o, request, x.choice())
+		return next, ""
 	}
-	var want op.Reply
 	got := o.ReplicaReply(p.records[:0])
 	p.records = got.Records
-	p.state, want = p.execute(p.state, o, request, ChoiceOf(&request, &got))
-	return p.differs(o, &request, &want, &got)
+	next, want := p.execute(s, o, request, ChoiceOf(&request, &got))
+	return next, p.differs(o, &request, &want, &got)
 }

@@ -45,16 +45,22 @@ type span struct{ from, to int }
 
 func newIncarnationTracker(ops []*operation.Op) *incarnationTracker {
 	t := &incarnationTracker{entries: make([][]int32, len(ops)), saved: map[int]savedState{}, final: map[op.Incarnation]*State{}}
-	for _, o := range ops {
-		if o.F == operation.NewIncarnation && answered(o) {
-			t.list = append(t.list, o)
-		}
-	}
-	slices.SortStableFunc(t.list, func(a, b *operation.Op) int { return cmp.Compare(begunBy(a), begunBy(b)) })
+	t.list = successorsOf(ops)
 	for n := 1; n < len(t.list); n++ {
 		t.branches = t.branches || sourceOf(t.list[n]) < begunBy(t.list[n-1])
 	}
 	return t
+}
+
+// successorsOf returns the new-incarnation operations that have a reply, sorted by the incarnations that they begin.
+func successorsOf(ops []*operation.Op) (list []*operation.Op) {
+	for _, o := range ops {
+		if o.F == operation.NewIncarnation && answered(o) {
+			list = append(list, o)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b *operation.Op) int { return cmp.Compare(begunBy(a), begunBy(b)) })
+	return list
 }
 
 // begunBy returns the incarnation that the new-incarnation operation o begins, and sourceOf the one
@@ -64,6 +70,12 @@ func sourceOf(o *operation.Op) op.Incarnation { return o.Answer.Agreed.OfReplica
 
 // forced reports whether the new incarnation o may lose even what its predecessor inherited.
 func forced(o *operation.Op) bool { return o.Ask.MayLose&op.LosesSynced != 0 }
+
+// beginsWithoutLog reports whether the new incarnation o may begin with no log at all, after the incarnation current. Where
+// its source is the first incarnation of the history, a rollback to the beginning has the same result.
+func beginsWithoutLog(o *operation.Op, current, first op.Incarnation) bool {
+	return forced(o) && sourceOf(o) >= current && sourceOf(o) != first
+}
 
 // successor returns the operation that starts the next incarnation, or nil.
 func (t *incarnationTracker) successor() *operation.Op {
@@ -127,7 +139,7 @@ func (p *Proof) cut(o *operation.Op, kept int64) string {
 		return fmt.Sprintf("keep= must name the new-incarnation that follows incarnation %d", current)
 	case t.pending != nil:
 		return "a second keep= comes before the new-incarnation of the first"
-	case forced(o) && kept == 0 && sourceOf(o) >= current && sourceOf(o) != p.firstIncarnation:
+	case kept == 0 && beginsWithoutLog(o, current, p.firstIncarnation):
 		empty := Create(sourceOf(o))
 		s, t.logless = savedState{state: empty, served: empty}, true
 	case forced(o) && sourceOf(o) < current:
@@ -145,12 +157,12 @@ func (p *Proof) cut(o *operation.Op, kept int64) string {
 // checkAgreedPrefix verifies that a rollback changed no committed message. Operation o starts a new
 // incarnation from state s, and its reply gives the position up to which the old log was committed.
 // The old and new logs must match up to there. The result describes the difference, or is "".
-func (t *incarnationTracker) checkAgreedPrefix(s *State, o *operation.Op) string {
+//
+// kept is the latest state on the way to s in which the partition served clients, and final the last
+// one in which that incarnation did.
+func checkAgreedPrefix(s, kept, final *State, o *operation.Op) string {
 	a := o.Answer.Agreed.OfReplica()
-	kept, final := t.current.served, t.final[s.incarnation]
 	switch {
-	case t.logless:
-		return ""
 	case a.Generation != s.generation || kept.generation == a.Generation && kept.End() >= a.Offset:
 		return ""
 	case final.generation != a.Generation:
@@ -181,9 +193,9 @@ func (t *incarnationTracker) lost(i int32) bool {
 //     retries a committed purge until the partition applies or refuses it.
 func (p *Proof) checkRepeat(i int32) string {
 	o, t := p.ops[i], p.incarnations
-	intent := o.F == operation.Purge && o.Ask.Intent != 0 && p.sem.Numbering == Restart
+	intent := p.hasIntent(o)
 	switch {
-	case intent && (t.lost(i) || answered(o) && t.overlaps(o)):
+	case intent && (t.lost(i) || answered(o) && overlapsAny(o, t.list)):
 	case !mutates(o) || o.F == operation.NewIncarnation || !t.lost(i):
 		return "the operation was not lost in a new incarnation, so it cannot take effect again"
 	case !o.Again && !intent:
@@ -192,8 +204,7 @@ func (p *Proof) checkRepeat(i int32) string {
 	return ""
 }
 
-// overlaps reports whether operation o is concurrent with a restart of the partition as a new
-// incarnation.
-func (t *incarnationTracker) overlaps(o *operation.Op) bool {
-	return slices.ContainsFunc(t.list, func(x *operation.Op) bool { return x.Call < o.Return && o.Call < x.Return })
+// overlapsAny reports whether operation o is concurrent with one of the others.
+func overlapsAny(o *operation.Op, others []*operation.Op) bool {
+	return slices.ContainsFunc(others, func(x *operation.Op) bool { return x.Call < o.Return && o.Call < x.Return })
 }

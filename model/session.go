@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
 	"purgelab/model/op"
 )
 
@@ -40,6 +42,7 @@ func (sem Semantics) executeInSession(s *State, r *op.Request, c Choice) (*State
 	if r.Kind == op.Poll && (reply.Code == op.OK || reply.Code == op.Gone) {
 		done.poll, done.reply.Code, done.reply.Records = true, op.OK, nil
 	}
+	done.digest = digestOf(r, &done.reply)
 	n := next.next()
 	if !n.inPlace {
 		n.sessions = slices.Clone(s.sessions)
@@ -63,6 +66,32 @@ func differ(a, b *op.Request) bool {
 	return a.Kind != b.Kind || !slices.Equal(a.Payloads, b.Payloads) || a.Key != b.Key || !sameAt ||
 		a.Strategy != b.Strategy || a.Reset != b.Reset || a.Max != b.Max || a.AutoCommit != b.AutoCommit ||
 		a.Timestamp != b.Timestamp || !reflect.DeepEqual(a.Expected, b.Expected)
+}
+
+// digestOf hashes the fields of a request that differ compares, its sequence number, and its cached reply.
+func digestOf(r *op.Request, reply *op.Reply) uint64 {
+	at := r.At
+	if r.Bare {
+		at = op.Position{Offset: at.Offset}
+	}
+	h := mixPosition(mixPosition(1, at), reply.Position)
+	if r.Expected != nil {
+		h = mixPosition(h, *r.Expected)
+	}
+	for _, payload := range r.Payloads {
+		h = mix(h, xxhash.Sum64String(string(payload)))
+	}
+	for _, v := range [...]uint64{
+		uint64(r.Sequence), uint64(r.Kind), uint64(r.Key.Kind), uint64(r.Key.ID), uint64(r.Strategy), uint64(r.Reset), uint64(r.Max), uint64(r.Timestamp),
+		uint64(reply.Code), uint64(reply.Timestamp), uint64(reply.Count), uint64(reply.Start), uint64(reply.End),
+	} {
+		h = mix(h, v)
+	}
+	return h
+}
+
+func mixPosition(h uint64, p op.Position) uint64 {
+	return mix(mix(h, uint64(p.Incarnation)<<32|uint64(p.Generation)), uint64(p.Offset))
 }
 
 // repeat answers a retry of the last request of client session x with the cached reply. The cache

@@ -78,6 +78,7 @@ type session struct {
 	poll  bool // the reply is that of an auto-commit poll
 
 	request *op.Request // the last one; nil if it is unknown
+	digest  uint64      // a hash of last, reply and request
 }
 
 // Init returns the state of a newly created partition.
@@ -85,6 +86,23 @@ func Init() *State { return Create(1) }
 
 // Create returns the state of a partition newly created as incarnation i.
 func Create(i op.Incarnation) *State { return &State{incarnation: i, firstIncarnation: i} }
+
+// Bookmark is the stored offset of a consumer or a group.
+type Bookmark struct {
+	Key    op.Key
+	Offset op.Offset
+}
+
+// Restore returns a state with the given end, start and bookmarks. It has no sessions, and its messages are blank.
+func Restore(end op.Position, start op.Offset, bookmarks []Bookmark) *State {
+	s := Create(end.Incarnation)
+	s.generation, s.settled, s.start = end.Generation, end.Generation, start
+	s.log = s.log.append(make([]op.Payload, end.Offset), 0)
+	for _, b := range bookmarks {
+		s = s.withBookmark(b.Key, b.Offset)
+	}
+	return s
+}
 
 // Incarnation returns the partition's incarnation. The accessors below return its generation, the
 // highest generation of a purge that was applied or refused (Settled), the log's start and end
@@ -178,18 +196,23 @@ func (s *State) Equal(o *State) bool {
 	return s.log.equal(o.log)
 }
 
-// Hash returns a hash that is the same for equal states.
-func (s *State) Hash() uint64 {
-	h := mix(s.log.hash, uint64(s.generation)<<32|uint64(s.settled))
-	h = mix(h, uint64(s.incarnation)<<32^uint64(s.start))
-	h = mix(h, uint64(s.latest))
+// Hash returns a hash that is the same for equal states. Porcupine takes states with the same hash for
+// equal, so the hash must cover every field on which a reply can depend.
+func (s *State) Hash() uint64 { return mix(s.hashWithoutMessages(), s.log.hash) }
+
+func (s *State) hashWithoutMessages() uint64 {
+	h := mix(mix(1, uint64(s.log.n)), uint64(s.generation)<<32|uint64(s.settled))
+	h = mix(mix(h, uint64(s.incarnation)<<32|uint64(s.firstIncarnation)), uint64(s.start))
+	h = mix(mix(h, uint64(s.latest)), uint64(s.lastSession))
+	for _, b := range s.began {
+		h = mix(mix(mix(h, uint64(b.incarnation)<<32|uint64(b.predecessor)), uint64(b.generation)), uint64(b.end))
+	}
 	for _, b := range s.bookmarks {
-		h = mix(h, uint64(b.key.Kind)<<32|uint64(b.key.ID))
-		h = mix(h, uint64(b.offset))
+		h = mix(mix(h, uint64(b.key.Kind)<<32|uint64(b.key.ID)), uint64(b.offset))
 	}
 	for i := range s.sessions {
-		h = mix(h, uint64(s.sessions[i].id))
-		h = mix(h, uint64(s.sessions[i].last))
+		x := &s.sessions[i]
+		h = mix(mix(h, uint64(x.id)), x.digest)
 	}
 	return h
 }

@@ -185,7 +185,11 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	if other, differs := c.WithNextOffsetCommits(cmd.Context(), h, found); differs {
 		line.WithNextOffset = other.String()
 	}
-	return line, printCheck(text, h, c, found, line)
+	if err := printCheck(text, h, c, found, line); err != nil || !check.ModelsDisagree(found.Partitions) {
+		return line, err
+	}
+	_, err = fmt.Fprintf(text, "  with the reference model alone: %s\n", replayLine(cmd, "checker").Flag("checker", check.Porcupine).Args(paths...))
+	return line, err
 }
 
 func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report *contract.Report, line *checkLine) error {

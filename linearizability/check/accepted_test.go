@@ -60,8 +60,15 @@ func TestAcceptedPurges(t *testing.T) {
 			text.WriteString(strings.ReplaceAll(part, "T2", strconv.Itoa(time+1)))
 			time += 2
 		}
-		v, _, err := History(context.Background(), parse(t, text.String()), Options{})
-		require.NoError(t, err, name)
-		require.Equal(t, c.want, v.Verdict, "%s: %s\n%s", name, v, text.String())
+		var excused []map[string]int
+		for _, checker := range Checkers {
+			v, all, err := History(context.Background(), parse(t, text.String()), Options{Checker: checker})
+			require.NoError(t, err, name)
+			require.Equal(t, c.want, v.Verdict, "%s, %s: %s\n%s", name, checker, v, text.String())
+			if e := all[0].Evidence; e != nil {
+				excused = append(excused, e.Excused)
+				require.Equal(t, excused[0], e.Excused, "%s, %s", name, checker)
+			}
+		}
 	}
 }

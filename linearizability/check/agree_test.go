@@ -18,25 +18,26 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/search"
 )
 
 // slicesOfSeeds is the number of subtests that share the seeds of TestAgree. Each can run
 // separately: -run TestAgree/slices/3.
 const slicesOfSeeds = 8
 
-// verdicts holds the results for one history of the brute-force search (naive), porcupine (whole)
-// and the fast search (fast). The last one, proved, counts only a pass whose order the reference
+// verdicts holds the results for one history of the brute-force search (naive), porcupine on the model of package broker (whole)
+// and on the reference model (reference), and the fast search (fast). The last one, proved, counts only a pass whose order the reference
 // model accepts, and a failure whose violation has a class.
-type verdicts struct{ naive, whole, fast, proved verdict.Verdict }
+type verdicts struct{ naive, whole, reference, fast, proved verdict.Verdict }
 
 func (v verdicts) String() string {
-	return fmt.Sprintf("naive %s, whole %s, fast %s, proved %s", v.naive, v.whole, v.fast, v.proved)
+	return fmt.Sprintf("naive %s, whole %s, reference %s, fast %s, proved %s", v.naive, v.whole, v.reference, v.fast, v.proved)
 }
 
 // agree reports whether the fast search decided and all decided verdicts are equal.
 func (v verdicts) agree() bool {
 	var said []verdict.Verdict
-	for _, x := range []verdict.Verdict{v.naive, v.whole, v.fast, v.proved} {
+	for _, x := range []verdict.Verdict{v.naive, v.whole, v.reference, v.fast, v.proved} {
 		if x != verdict.Undecided && !slices.Contains(said, x) {
 			said = append(said, x)
 		}
@@ -72,13 +73,17 @@ func TestAgree(t *testing.T) {
 		}
 	})
 	decided := map[[2]verdict.Verdict]int{} // keyed by the verdict of the searches and the proved one
-	total := 0
+	total, onReference := 0, 0
 	for v, n := range count {
+		if v.reference != verdict.Undecided {
+			onReference += n
+		}
 		decided[[2]verdict.Verdict{max(v.naive, v.whole, v.fast), v.proved}] += n
 		total += n
 		t.Log(n, v)
 	}
 	t.Log(total, "histories", classes)
+	require.Greater(t, 100*onReference, 95*total, "porcupine seldom reaches its limit on the reference model")
 	right, wrong := verdict.Pass, verdict.Fail
 	require.Greater(t, decided[[2]verdict.Verdict{right, right}], 4*decided[[2]verdict.Verdict{right, verdict.Undecided}], "it gives up seldom on right histories")
 	require.Greater(t, 2*decided[[2]verdict.Verdict{wrong, wrong}], decided[[2]verdict.Verdict{wrong, verdict.Undecided}], "and has a reason for many wrong ones")
@@ -118,7 +123,20 @@ func everyVerdict(t *testing.T, sem model.Semantics, ops []operation.Op) (v verd
 		v.proved, class = verdict.Fail, r.Violations[i].Class
 	}
 	v.naive, v.whole, v.fast = naive(sem, ops), porcupineAlone(t.Context(), sem, ops), r.Verdict
+	v.reference = onReference(t, sem, ops)
 	return v, class
+}
+
+// onReference returns the verdict of porcupine on the reference model.
+func onReference(t *testing.T, sem model.Semantics, ops []operation.Op) verdict.Verdict {
+	switch f := model.Porcupine(t.Context(), sem, ops, nil, search.Limits{Steps: 100_000}); {
+	case f.Err != nil:
+		require.ErrorContains(t, f.Err, "no verdict after")
+		return verdict.Undecided
+	case f.Linearizable:
+		return verdict.Pass
+	}
+	return verdict.Fail
 }
 
 // porcupineAlone returns porcupine's own verdict. History would explain a failure with the fast

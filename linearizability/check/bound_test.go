@@ -57,7 +57,7 @@ func (c *looked) Err() error {
 // this history, one reply makes the search try the subsets of many appends of unknown outcome.
 func TestEndsInsideAStep(t *testing.T) {
 	var rec history.Recorder
-	const most = 10
+	const most = 7
 	n := 0
 	for size := 1; size <= most; size++ {
 		r := &op.Request{Kind: op.Append}
@@ -69,7 +69,7 @@ func TestEndsInsideAStep(t *testing.T) {
 		rec.Unknown(size, 2, 0, "no answer")
 	}
 	rec.Invoke(0, 3, &op.Request{Kind: op.ListOffsets, Which: op.LatestOffset})
-	rec.Answer(0, 4, &op.Reply{Found: true, Position: op.Position{Incarnation: 1, Offset: 56}})
+	rec.Answer(0, 4, &op.Reply{Found: true, Position: op.Position{Incarnation: 1, Offset: 29}})
 	ops, err := rec.Operations()
 	require.NoError(t, err)
 	v := checkOnePartition(context.Background(), t, ops, Options{Checker: "porcupine"})

@@ -1,10 +1,11 @@
 // Package check decides whether a history is linearizable: whether each operation can take
-// effect at one instant between its call and its return, so that the model of package broker
-// gives the recorded replies. Partitions are checked independently.
+// effect at one instant between its call and its return, so that a sequential model
+// gives the recorded replies. Partitions are checked independently. The models are those of package
+// broker, except that porcupine searches a history of purgelab's replicas on package model.
 //
 // History takes the history of a simulated run. Package contract reads the files of any system
 // and calls Partition. Both report the result types defined here, and both use package
-// decide to run the checkers, which docs/checking.md describes. A checker that reaches a
+// linearize to run the checkers, which docs/checking.md describes. A checker that reaches a
 // limit leaves the history undecided, which is not a pass.
 package check
 
@@ -14,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"purgelab/linearizability/internal/linearize"
@@ -37,6 +39,9 @@ const (
 
 // Checkers lists the values of Options.Checker. The first is the default.
 var Checkers = []string{linearize.Auto, linearize.Porcupine, linearize.Fast}
+
+// Porcupine is the checker that needs only the reference model to judge a history of purgelab's replicas.
+const Porcupine = linearize.Porcupine
 
 // GCPercent is the garbage collection target for programs that check millions of operations.
 // Most of their heap is the long-lived history, so a low value saves much memory at little
@@ -77,8 +82,11 @@ type Result struct {
 	Order []model.Placed `json:"-"`
 	// Violations lists one violation of each kind. The fields above describe the first.
 	Violations []Violation `json:"violations,omitempty"`
-	// Checker names the checker that decided: "porcupine", "fast", "rules", or two of them.
+	// Checker names the checker that decided: "porcupine", "fast", "rules", or porcupine and one of the others.
 	Checker string `json:"checker,omitempty"`
+	// ModelsDisagree says that the verdict is undecided because the models of the two checkers differ on the history. After a change
+	// of the contract in package model, only the checker porcupine applies.
+	ModelsDisagree bool `json:"models_disagree,omitempty"`
 	// Replies counts the operations whose reply was checked.
 	Replies int `json:"replies"`
 	// Name is the partition's name in the file, if that differs from its number.
@@ -122,6 +130,12 @@ func Total(partitions []Result) verdict.Result {
 		return verdict.Result{Property: Property, Reason: "the history has no reply that can be checked"}
 	}
 	return total
+}
+
+// ModelsDisagree reports whether the verdict and the reason of Total are those of a partition on which the models disagree.
+func ModelsDisagree(partitions []Result) bool {
+	first := slices.IndexFunc(partitions, func(r Result) bool { return r.Verdict == verdict.Undecided })
+	return first >= 0 && partitions[first].ModelsDisagree && Total(partitions).Verdict == verdict.Undecided
 }
 
 // DecidedBy names the linearizability checker that reached the overall verdict (Porcupine,

@@ -2,7 +2,7 @@ package check
 
 import (
 	"context"
-	"fmt"
+	"math"
 
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
@@ -22,12 +22,13 @@ const ReplayLimit = 250_000
 // Partition checks that p, the history of one partition of any broker, is linearizable. A history
 // that records too little to reveal any violation gets the verdict undecided.
 //
-// The second result is the linearization, or nil if there is none. Use the package foreign/contract
+// The second result is the linearization on the model of package broker, or nil if none was found there.
+// Use the package foreign/contract
 // to build p from a history file.
 func Partition(ctx context.Context, p *problem.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	d := linearize.Partition(ctx, p, allowances, o.decide())
+	d := o.decide(ctx, p, allowances, ReplayLimit)
 	if d.Verdict == verdict.Pass {
 		if d.Reason = linearize.Vacuous(ctx, p, &d); d.Reason != "" {
 			d.Verdict, d.Checker = verdict.Undecided, ""
@@ -35,9 +36,6 @@ func Partition(ctx context.Context, p *problem.Partition, allowances []broker.Al
 	}
 	r := newResult(p, &d, allowances)
 	r.Partition = p.Ops[0].Partition
-	if p.IsReference() && len(p.Ops) <= ReplayLimit && r.Order != nil {
-		r.replay(o.Semantics, p.Ops)
-	}
 	return r, d.Order
 }
 
@@ -46,24 +44,23 @@ func checkPartition(ctx context.Context, partition op.Partition, ops []operation
 	ctx, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	p := model.PartitionOf(o.Semantics, ops)
-	d := linearize.Partition(ctx, p, nil, o.decide())
+	d := o.decide(ctx, p, nil, math.MaxInt)
 	r := newResult(p, &d, nil)
 	r.Partition = partition
-	if p.IsReference() && r.Order != nil {
-		r.replay(o.Semantics, ops)
-	}
-	if p.IsReference() && r.Verdict == verdict.Fail {
-		r.noteDisagreement(o.Semantics, ops)
-	}
 	return r
 }
 
-func (o *Options) decide() linearize.Options {
-	return linearize.Options{Checker: o.Checker, Limits: search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}}
+// decide runs the checkers. If the reference model covers the history, it also replays an order of up to replayLimit operations.
+func (o *Options) decide(ctx context.Context, p *problem.Partition, allowances []broker.Allowance, replayLimit int) linearize.Decision {
+	how := linearize.Options{Checker: o.Checker, Limits: search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}}
+	if p.IsReference() {
+		return linearize.Reference(ctx, o.Semantics, p, allowances, how, len(p.Ops) <= replayLimit)
+	}
+	return linearize.Partition(ctx, p, allowances, how)
 }
 
 func newResult(p *problem.Partition, d *linearize.Decision, allowances []broker.Allowance) Result {
-	r := Result{Result: d.Summary(Property), Steps: d.Steps, Checker: d.Checker}
+	r := Result{Result: d.Summary(Property), Steps: d.Steps, Checker: d.Checker, ModelsDisagree: d.ModelsDisagree}
 	r.Operations, r.Unknown, r.Replies = p.Counts()
 	for _, v := range d.Violations {
 		r.Add(describe(p, &v))
@@ -72,14 +69,4 @@ func newResult(p *problem.Partition, d *linearize.Decision, allowances []broker.
 		r.Evidence, r.Order = newEvidence(d.Evidence, allowances), d.Placed
 	}
 	return r
-}
-
-// replay double-checks the linearization of a passing history by executing it on the sequential
-// model in package model, which is tested against the TLA+ specification. If that model rejects it,
-// the result becomes undecided.
-func (r *Result) replay(sem model.Semantics, ops []operation.Op) {
-	if err := model.Verify(sem, ops, r.Order); err != nil {
-		err = fmt.Errorf("the models disagree: the reference model rejects the order that the checker's model accepts (%w); %s", err, bothModels)
-		r.Result, r.Order, r.Evidence = linearize.Internal(err).Summary(Property), nil, nil
-	}
 }

@@ -105,6 +105,9 @@ func (r *Result) checkOf(property string) string {
 	if v := r.verdicts().First(property); v != nil {
 		return v.Check
 	}
+	if property == check.Property && check.ModelsDisagree(r.Checked) {
+		return "checkers-disagree"
+	}
 	for _, x := range r.Checked {
 		if property == check.Property && x.Verdict == verdict.Fail {
 			return cmp.Or(string(x.Class), "unexplained-reply")

@@ -88,6 +88,11 @@ func (m *simulation) linearizable(ctx context.Context) verdict.Result {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}
 	}
 	r.checked = true
+	if check.ModelsDisagree(all) {
+		alone := r.Settings
+		alone.Checker = check.Porcupine
+		total.Reason += ", as in: " + alone.Replay()
+	}
 	if total.Verdict != verdict.Fail {
 		return total
 	}

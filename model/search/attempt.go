@@ -86,11 +86,11 @@ func (a *attempt) promising(n *node, v view, first bool) bool {
 func (a *attempt) explore(start *node, v view) []cursor {
 	var stack []cursor
 	var hashes []uint64
-	defer func() { a.keep(-stackBytes * len(stack)) }()
+	defer func() { a.Keep(-stackBytes * len(stack)) }()
 	backtracked := false
 	for n := start; !a.stopped(); {
 		if n != nil {
-			a.count()
+			a.Count()
 			hash := n.hash(v)
 			if n.progress() > a.goal || a.passed[Mix(hash, n.used.hash())] {
 				for i := range stack {
@@ -100,7 +100,7 @@ func (a *attempt) explore(start *node, v view) []cursor {
 			}
 			if !a.failed.covers(a.meter, hash, n.used) && a.promising(n, v, len(stack) == 0) {
 				stack, hashes = append(stack, cursor{node: n}), append(hashes, hash)
-				a.keep(stackBytes + visitedBytes)
+				a.Keep(stackBytes + visitedBytes)
 			}
 		}
 		top := len(stack) - 1
@@ -118,7 +118,7 @@ func (a *attempt) explore(start *node, v view) []cursor {
 				a.diagnose(stack[top].node)
 			}
 			stack, hashes = stack[:top], hashes[:top]
-			a.keep(-stackBytes)
+			a.Keep(-stackBytes)
 		}
 	}
 	return nil

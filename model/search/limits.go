@@ -16,46 +16,62 @@ type Limits struct {
 // contextInterval is the number of steps between two checks of the context.
 const contextInterval = 64
 
-// meter runs the sequential model for a linearizability search. It counts transitions and memory,
-// and stops the search when either exceeds its limit or the context ends.
-type meter struct {
-	*Problem
+// Budget counts the steps and the memory of a linearizability search. It has an error once either exceeds its limit,
+// or the context has ended.
+type Budget struct {
 	ctx    context.Context
 	limits Limits
 	steps  int64
 	bytes  int64
 	err    error // the limit that was reached
+}
+
+// NewBudget returns a Budget of which nothing is spent.
+func NewBudget(ctx context.Context, limits Limits) *Budget { return &Budget{ctx: ctx, limits: limits} }
+
+// Count records one step of search work.
+func (b *Budget) Count() {
+	if b.err == nil && b.steps%contextInterval == 0 {
+		b.err = b.ctx.Err()
+	}
+	b.steps++
+	if b.err == nil && b.limits.Steps > 0 && b.steps > b.limits.Steps {
+		b.err = fmt.Errorf("no verdict after %d steps of the model", b.limits.Steps)
+	}
+}
+
+// Keep adds bytes to the memory that the search holds.
+func (b *Budget) Keep(bytes int) {
+	b.bytes += int64(bytes)
+	if b.err == nil && b.limits.Bytes > 0 && b.bytes > b.limits.Bytes {
+		b.err = fmt.Errorf("no verdict within %d MiB", b.limits.Bytes>>20)
+	}
+}
+
+// Release records that the search holds no more memory.
+func (b *Budget) Release() { b.bytes = 0 }
+
+// Spent returns the number of steps so far.
+func (b *Budget) Spent() int64 { return b.steps }
+
+// Err names the limit that was reached, or returns nil.
+func (b *Budget) Err() error { return b.err }
+
+// meter runs the sequential model for a linearizability search, within a Budget.
+type meter struct {
+	*Problem
+	Budget
 	// pauseAt ends the current attempt, but not the search, at this count of steps.
 	pauseAt int64
 }
 
 func newMeter(ctx context.Context, p *Problem, limits Limits) *meter {
-	return &meter{Problem: p, ctx: ctx, limits: limits, pauseAt: Forever}
+	return &meter{Problem: p, Budget: *NewBudget(ctx, limits), pauseAt: Forever}
 }
 
 func (m *meter) apply(s State, step int32, out []State) []State {
-	m.count()
+	m.Count()
 	return m.Model.Apply(s, step, out)
-}
-
-// count records one step of search work. It sets m.err if the step limit is exceeded, or if its
-// periodic check finds that the context has ended.
-func (m *meter) count() {
-	if m.err == nil && m.steps%contextInterval == 0 {
-		m.err = m.ctx.Err()
-	}
-	m.steps++
-	if m.err == nil && m.limits.Steps > 0 && m.steps > m.limits.Steps {
-		m.err = fmt.Errorf("no verdict after %d steps of the model", m.limits.Steps)
-	}
-}
-
-// keep adds bytes to the memory that the search holds, and sets m.err if that exceeds the limit.
-func (m *meter) keep(bytes int) {
-	m.bytes += int64(bytes)
-	if m.err == nil && m.limits.Bytes > 0 && m.bytes > m.limits.Bytes {
-		m.err = fmt.Errorf("no verdict within %d MiB", m.limits.Bytes>>20)
-	}
 }
 
 func (m *meter) stopped() bool { return m.err != nil || m.steps > m.pauseAt }

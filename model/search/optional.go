@@ -214,7 +214,7 @@ func (s *supply) closure(at *site, candidates []int32, x int32) []*chain {
 					hash = Mix(used.hash(), uint64(i))
 				}
 				if seen.add(s.meter, hash, used) {
-					s.keep(sizeOf(next) + takenBytes*from.length)
+					s.Keep(sizeOf(next) + takenBytes*from.length)
 					chains = append(chains, &chain{next, used, from, Taken{step, int32(i)}, from.length + 1, from.id + classID(class)})
 				}
 			}
@@ -257,7 +257,7 @@ func (f frontier) covers(m *meter, hash uint64, used multiset) bool {
 			return true
 		}
 		if (i+1)%comparisonsPerStep == 0 {
-			m.count()
+			m.Count()
 		}
 	}
 	return false

@@ -127,7 +127,7 @@ func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 	next := *from
 	next.previous, next.step = from, step
 	if x.Is(Optional) {
-		s.count()
+		s.Count()
 		next.now = max(from.now, x.Call)
 	} else if next.moves, next.hash = a.outcomes(from, step); len(next.moves) == 0 {
 		return nil
@@ -139,7 +139,7 @@ func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 		next.unlocked = next.unlocked.with(i)
 	}
 	// Porcupine keeps each state with one bit for every operation.
-	s.keep(len(s.Steps)/8 + sizeOf(next.moves[0].state)*len(next.moves))
+	s.Keep(len(s.Steps)/8 + sizeOf(next.moves[0].state)*len(next.moves))
 	a.last = &next
 	return &next
 }

@@ -1,6 +1,9 @@
 // Package linearize runs the checkers of package search on a problem and compares their
 // answers. Every history goes through it, whatever its contract.
 //
+// Both checkers search the models of package broker, except for a history of purgelab's own replicas. Porcupine searches
+// that one on the reference model, so the two verdicts are independent; see reference.go.
+//
 // A dozen timed-out publishes on different subjects of a NATS stream, or 16 clients of Pulsar, can reach the default limits.
 package linearize
 
@@ -51,6 +54,15 @@ type Options struct {
 	search.Limits
 }
 
+// porcupineLimits returns the limits of porcupine, after the fast search has reached the given verdict.
+func (o *Options) porcupineLimits(fast verdict.Verdict) search.Limits {
+	limits := search.Limits{Steps: cmp.Or(o.Steps, DefaultSteps), Bytes: cmp.Or(o.Bytes, DefaultBytes)}
+	if fast != verdict.Undecided {
+		limits.Steps = min(limits.Steps, crossCheckSteps)
+	}
+	return limits
+}
+
 // Outcome is the verdict of a linearizability search.
 type Outcome struct {
 	search.Result
@@ -66,7 +78,7 @@ func (o Outcome) Summary(property string) verdict.Result {
 
 // Run decides whether the history in p is linearizable, with the checkers that o selects.
 func Run(ctx context.Context, p *search.Problem, o Options) Outcome {
-	limits := search.Limits{Steps: cmp.Or(o.Steps, DefaultSteps), Bytes: cmp.Or(o.Bytes, DefaultBytes)}
+	limits := o.porcupineLimits(verdict.Undecided)
 	switch o.Checker {
 	case Porcupine:
 		return outcome(search.Porcupine(ctx, p, limits), Porcupine)
@@ -79,10 +91,7 @@ func Run(ctx context.Context, p *search.Problem, o Options) Outcome {
 	if o.Checker == Fast || len(p.Steps) > CrossCheckSize {
 		return fast
 	}
-	if fast.Verdict != verdict.Undecided {
-		limits.Steps = min(limits.Steps, crossCheckSteps)
-	}
-	return compare(fast, outcome(search.Porcupine(ctx, p, limits), Porcupine))
+	return compare(fast, outcome(search.Porcupine(ctx, p, o.porcupineLimits(fast.Verdict)), Porcupine))
 }
 
 func compare(fast, porcupine Outcome) Outcome {
@@ -92,10 +101,14 @@ func compare(fast, porcupine Outcome) Outcome {
 	case fast.Verdict == verdict.Undecided:
 		return porcupine
 	case fast.Verdict != porcupine.Verdict:
-		return Internal(fmt.Errorf("the checkers disagree: %s says %s and porcupine says %s", fast.Checker, fast.Verdict, porcupine.Verdict))
+		return Internal(errors.New(disagreement(fast, porcupine)))
 	}
 	fast.Checker = Porcupine + " and " + fast.Checker
 	return fast
+}
+
+func disagreement(fast, porcupine Outcome) string {
+	return fmt.Sprintf("the checkers disagree: fast says %s and porcupine says %s", fast.Verdict, porcupine.Verdict)
 }
 
 // Internal returns the undecided outcome that reports err as a bug in purgelab itself.

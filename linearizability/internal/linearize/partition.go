@@ -23,6 +23,8 @@ type Decision struct {
 	Evidence problem.Evidence
 	// Placed is the linearization of a log that passed.
 	Placed []model.Placed
+	// ModelsDisagree says that the history is undecided because the reference model and that of package broker differ on it.
+	ModelsDisagree bool
 }
 
 // Partition decides whether the history of a partition is linearizable. The allowances are the guarantees
