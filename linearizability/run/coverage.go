@@ -22,6 +22,9 @@ type Coverage struct {
 	Installs int `json:"installs"`
 	// FullDiskRemovals counts the purges and deletions that were requested while a disk with a capacity was full.
 	FullDiskRemovals int `json:"fullDiskRemovals,omitempty"`
+	// KeptFullDisks counts the times that a partition made no progress until its disks were enlarged, because the contract kept
+	// messages that a purge or a deletion had named. The unchanged contract never does.
+	KeptFullDisks int `json:"keptFullDisks,omitempty"`
 }
 
 func (c *Coverage) add(o Coverage) {
@@ -30,6 +33,7 @@ func (c *Coverage) add(o Coverage) {
 	c.Recoveries += o.Recoveries
 	c.Installs += o.Installs
 	c.FullDiskRemovals += o.FullDiskRemovals
+	c.KeptFullDisks += o.KeptFullDisks
 }
 
 // coverageCounter derives a run's Coverage from the events and replies of its replicas.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"purgelab/impl/sim"
@@ -18,7 +19,8 @@ import (
 //  3. The client removes so many messages that the others fit on every disk. Machines crash at random disk calls.
 //  4. Every replica must catch up, no disk may stay full, and an append must succeed.
 //
-// Messages fit if the journal and the segments can each hold a copy. With the parameter rushes, the disks
+// Messages fit if the journal and the segments can each hold a copy. If the reference model keeps messages that the removal
+// names, it may make too little room. A step that is stuck then gets larger disks; see enlargeIfKept. With the parameter rushes, the disks
 // fill during the workload instead; see rush.go.
 
 const (
@@ -50,6 +52,8 @@ type filling struct {
 	longJournals bool // the journals keep a copy of every message
 	// sent counts the appends so far, and stored those that were acknowledged.
 	sent, stored int
+	// removals has the purges and deletions that are to make room, until the disks are enlarged.
+	removals []op.Request
 
 	// In a run with rushes.
 	faulty  bool // the planned faults go on
@@ -112,8 +116,12 @@ const insistTicks = 8 * RestTicks
 
 // insist repeats a removal until it is answered. It needs no session, which a full replica could not open.
 func (f *filling) insist(ctx context.Context, removal op.Request) (stuck *sim.Obstacle, err error) {
+	f.removals = append(f.removals, removal)
 	begun := f.cluster.Now()
 	for answered := false; !answered; answered = f.script.outcome == sim.Answered {
+		if ticksSince(begun, f.cluster) > insistTicks && f.enlargeIfKept() {
+			begun = f.cluster.Now()
+		}
 		if ticksSince(begun, f.cluster) > insistTicks {
 			return &sim.Obstacle{Check: "removal-not-answered", Text: fmt.Sprintf("a %v on full disks got no answer in %d ticks", removal.Kind, insistTicks)}, nil
 		}
@@ -122,6 +130,18 @@ func (f *filling) insist(ctx context.Context, removal op.Request) (stuck *sim.Ob
 		}
 	}
 	return nil, nil
+}
+
+// enlargeIfKept enlarges the disks, as their operator would have to, if the contract may keep messages that a removal was to free. It
+// reports whether it did.
+func (f *filling) enlargeIfKept() bool {
+	if !slices.ContainsFunc(f.removals, func(r op.Request) bool { return mayKeep(f.cluster, r, f.script.unanswered) }) {
+		return false
+	}
+	f.removals = nil
+	f.trace.coverage.KeptFullDisks++
+	f.cluster.Faults.EnlargeDisks()
+	return true
 }
 
 func (f *filling) nextAppend() *op.Request { return f.appendOf(f.messageBytes) }
@@ -228,5 +248,5 @@ func (f *filling) appendAgain(ctx context.Context) (stuck *sim.Obstacle, err err
 	if stuck, err = f.request(ctx, sim.Order{Request: f.nextAppend()}); stuck != nil || err != nil {
 		return stuck, err
 	}
-	return f.quiesce(ctx)
+	return f.within(ctx, RestTicks, f.quiescent)
 }

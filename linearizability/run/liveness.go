@@ -133,7 +133,7 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacl
 // probe queues the requests that test liveness at the end of a run: one client appends to every
 // available partition and then purges it.
 func (s *script) probe(c *sim.Cluster) {
-	s.quiet, s.probing = true, true
+	s.quiet, s.probing = true, c
 	for _, p := range c.Live() {
 		if !c.Lost(p) {
 			at := op.Partition(p)
@@ -145,12 +145,12 @@ func (s *script) probe(c *sim.Cluster) {
 }
 
 // probed handles the outcome of one of the final requests that test liveness. A request without a
-// definite reply is sent again.
+// definite reply is sent again. A refusal is a failure unless the model gives it too.
 func (s *script) probed(c *sim.Call, o sim.Outcome, reply op.Reply) {
 	switch {
 	case o != sim.Answered, reply.Code == op.SessionExpired && s.check.Evicted(c.Request):
 		s.reads = append([]*op.Request{c.Request}, s.reads...)
-	case reply.Code != op.OK && c.Request.Kind != op.Register:
+	case reply.Code != op.OK && c.Request.Kind != op.Register && !refuses(s.probing, c.Request, reply.Code):
 		s.unserved = &sim.Obstacle{
 			Check: "request-fails", Partition: c.Request.Partition, Request: c.Request,
 			Text: fmt.Sprintf("after the last fault, partition %d replied %v to the %v request", c.Request.Partition, reply.Code, c.Request.Kind),

@@ -98,7 +98,7 @@ func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *si
 			stuck, err = inTurn(ctx, f.rush, f.purgeAll)
 		}
 		c.Faults.EnlargeDisks()
-		m.script.rush, m.script.orders = nil, nil
+		m.script.rush, m.script.orders, f.removals = nil, nil, nil
 		if errors.Is(err, errUnsound) { // a purge without a session must end first, because each of its retries may take effect
 			f.restartMinority()
 			err = m.work(ctx, s, never)
@@ -128,7 +128,7 @@ func (f *filling) within(ctx context.Context, ticks int64, done func() bool) (st
 		f.endFaults()
 	case stuck != nil && f.mayBeInDoubt():
 		f.restartMinority()
-	default:
+	case stuck == nil || !f.enlargeIfKept():
 		return stuck, nil
 	}
 	return f.within(ctx, ticks, done)
@@ -228,7 +228,7 @@ func (r *rush) next() (sim.Order, bool) {
 	return sim.Order{Request: req, Think: r.rand.Int64N(20 * sim.Millisecond), UntilFull: true}, true
 }
 
-// purgeAll purges every partition. That leaves no messages, so it must succeed however full the disks are.
+// purgeAll purges every partition. That must succeed however full the disks are, if the model leaves no messages.
 func (f *filling) purgeAll(ctx context.Context) (stuck *sim.Obstacle, err error) {
 	c := f.cluster
 	if c.Faults.FullDisk(c.Latest(0)) != nil {
@@ -257,11 +257,12 @@ func (f *filling) purgeAll(ctx context.Context) (stuck *sim.Obstacle, err error)
 	return stuck, err
 }
 
-// retainsMessages reports whether a leader that has applied its whole log holds a message.
+// retainsMessages reports whether a leader that has applied its whole log holds a message that a purge removes.
 func (f *filling) retainsMessages() bool {
 	for _, p := range f.cluster.Live() {
 		if id := f.cluster.Leader(p); id != 0 {
-			if v := f.cluster.Member(id, p).View(); v.Facts.Applied == v.Last && v.Facts.Start < v.Facts.End {
+			leader := f.cluster.Member(id, p)
+			if v := leader.View(); v.Facts.Applied == v.Last && v.Facts.Start < v.Facts.End && purgeRemoves(f.cluster, leader) {
 				return true
 			}
 		}

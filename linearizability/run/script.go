@@ -28,7 +28,8 @@ type script struct {
 	chosen      int           // requests of the workload so far
 	outcome     sim.Outcome   // of the last call
 	appended    op.Position   // of the last acknowledged append
-	probing     bool          // the liveness probes are running; they are not recorded
+	unanswered  []*op.Request // the mutations of unknown outcome
+	probing     *sim.Cluster  // is set while the liveness probes run; they are not recorded
 	unserved    *sim.Obstacle // a refused probe
 	ended       int           // calls that ended
 	abandoned   []abandonedPurge
@@ -114,7 +115,7 @@ func (s *script) choose(client int, at int64) (c workload.Choice, ok bool) {
 // Invoked implements sim.Script. It reports a client's request to the history and the invariant
 // checker.
 func (s *script) Invoked(at int64, c *sim.Call) {
-	if s.probing {
+	if s.probing != nil {
 		return
 	}
 	if c.Request.Kind == op.Purge {
@@ -126,7 +127,7 @@ func (s *script) Invoked(at int64, c *sim.Call) {
 
 // Returned implements sim.Script. It records the outcome of a client's request.
 func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) {
-	if s.probing {
+	if s.probing != nil {
 		s.probed(c, o, reply)
 		return
 	}
@@ -156,6 +157,9 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 		s.rec.Fail(c.Process, ms, "no copy of the request was accepted in time")
 	case sim.Unknown:
 		s.rec.Unknown(c.Process, ms, c.Request.Intent, "gave up")
+		if c.Request.Mutates() {
+			s.unanswered = append(s.unanswered, c.Request)
+		}
 		if c.MetaSession != 0 && c.Request.Intent == 0 {
 			s.abandoned = append(s.abandoned, abandonedPurge{s.rec.Last(), c})
 		}
@@ -179,7 +183,7 @@ func (s *script) Moved(from, to op.Partition, incarnation op.Incarnation) {
 
 // Again implements sim.Repeats. It records in the history that a client resent its request.
 func (s *script) Again(c *sim.Call) {
-	if !s.probing {
+	if s.probing == nil {
 		s.rec.Again(c.Process)
 	}
 }

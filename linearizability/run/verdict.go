@@ -13,7 +13,6 @@ import (
 	"purgelab/linearizability/internal/padding"
 	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
-	"purgelab/model"
 	"purgelab/model/operation"
 )
 
@@ -164,11 +163,7 @@ func (r *Result) Expected() bool {
 // CheckOptions returns the options for the linearizability check. If the run's purge design only
 // advances the log's start offset, they say that offsets continue after a purge.
 func (r *Result) CheckOptions() check.Options {
-	o := check.Options{Timeout: r.Settings.Timeout, Checker: r.Settings.Checker}
-	if r.design() == replica.Advance {
-		o.Semantics.Numbering = model.Continue
-	}
-	return o
+	return check.Options{Semantics: semanticsOf(r.design()), Timeout: r.Settings.Timeout, Checker: r.Settings.Checker}
 }
 
 // design returns the run's design, which Settings.Complete has validated.

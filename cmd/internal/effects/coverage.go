@@ -61,6 +61,9 @@ func Situations(s *run.Settings, c run.Coverage) []Situation {
 	if c.FullDiskRemovals > 0 || s.Explore || strings.Contains(s.Tune, "disk-kib=") {
 		situations = append(situations, Situation{"full disk", c.FullDiskRemovals, "purges and deletions on a full disk", "--design advance --tune disk-kib=256,stores=0"})
 	}
+	if c.KeptFullDisks > 0 {
+		situations = append(situations, Situation{"kept full", c.KeptFullDisks, "disks that had to grow, because the contract kept what a removal named", ""})
+	}
 	return situations
 }
 
