@@ -38,19 +38,26 @@ func TestDesignChangeGuide(t *testing.T) {
 		require.NoError(t, err)
 		doctest.Step{File: file, Text: string(text)}.Follow(t, clone)
 	}
-	// A failed build also exits with 1, so each failure must give the reason that the guide quotes.
-	reasons := []string{"the models disagree", "is committed as a store of"}
 	for _, step := range doctest.ReadGuide(t, "../../docs/design-change.md") {
-		if step.Exit != exitViolated || !strings.HasPrefix(step.Text, "go run") {
-			step.Follow(t, clone)
-			continue
-		}
+		// The counts depend on the runs of the seeds, so only the words and the exit code are compared.
 		code, out, errs := step.Run(t, clone)
-		require.Equal(t, exitViolated, code, errs)
-		require.Contains(t, out, reasons[0], errs)
-		reasons = reasons[1:]
+		require.Equal(t, step.Exit, code, "%s printed:\n%s%s", step.Text, out, errs)
+		for _, shown := range step.Output {
+			require.True(t, printsStart(out, strings.TrimSuffix(shown, "…")), "%s did not print %q:\n%s", step.Text, shown, out)
+		}
 	}
-	require.Empty(t, reasons)
+}
+
+// printsStart reports whether some line of out begins with the words of shown, apart from their numbers.
+func printsStart(out, shown string) bool {
+	want := strings.Fields(shown)
+	for line := range strings.Lines(out) {
+		words := strings.Fields(line)
+		if len(words) >= len(want) && doctest.Agree([]string{strings.Join(want, " ")}, []string{strings.Join(words[:len(want)], " ")}) {
+			return true
+		}
+	}
+	return false
 }
 
 func TestVerifyGuide(t *testing.T) {
