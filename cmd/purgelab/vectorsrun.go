@@ -27,6 +27,7 @@ import (
 	"purgelab/traces/vectors/driver/explain"
 	"purgelab/traces/vectors/driver/fill"
 	"purgelab/traces/vectors/driver/play"
+	"purgelab/traces/vectors/known"
 )
 
 // maxSegmentMiB bounds --segment-limit, because the disk is held in memory.
@@ -112,8 +113,6 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	// The lists of earlier releases may have the adapter's arguments in their calls.
-	options.Known = options.Known.WithCalls(client.NewRedactor(command).Call)
 	// Like probe, this command survives a second interrupt, because it must stop its adapters and unmount its disks.
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -181,19 +180,27 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 
 // knownKind says which file --write-known may replace.
 func (f *vectorsRun) knownKind() output.Kind {
-	return output.Forceable(output.Kind{Name: "a list as --write-known wrote it", Matches: play.IsWrittenList}, f.force)
+	return output.Forceable(output.Kind{Name: "a list as --write-known wrote it", Matches: known.IsWritten}, f.force)
 }
 
-// listFailures writes the list of known failures, unless the run has ended early.
+// listFailures writes the list of known failures. A run that has ended early only adds to the lines that the file has.
 func (f *vectorsRun) listFailures(cmd *cobra.Command, outcomes []play.Outcome) error {
 	if f.writeKnown == "" {
 		return nil
 	}
-	if slices.ContainsFunc(outcomes, func(r play.Outcome) bool { return !r.Complete || r.Interrupted }) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended early\n", f.writeKnown)
-		return nil
+	var list known.List
+	if slices.ContainsFunc(outcomes, func(r play.Outcome) bool { return r.EndedEarly }) {
+		if !slices.ContainsFunc(outcomes, func(r play.Outcome) bool { return len(r.Failures) > 0 }) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended before any failure\n", f.writeKnown)
+			return nil
+		}
+		list, _ = known.Read(f.writeKnown) // output.Write decides whether a file that is no list may be replaced
+		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: the run has ended early, so %s gains the failures so far, and may lack others\n", f.writeKnown)
 	}
-	if err := output.Write(f.writeKnown, f.knownKind(), func(w io.Writer) error { return play.WriteKnown(w, outcomes...) }); err != nil {
+	for _, r := range outcomes {
+		r.AddFailuresTo(&list)
+	}
+	if err := output.Write(f.writeKnown, f.knownKind(), list.Write); err != nil {
 		return usageError("--write-known: %w", err)
 	}
 	return nil
@@ -238,10 +245,9 @@ func (f *vectorsRun) save(report *explain.Report) error {
 
 func (f *vectorsRun) options() (o play.Options, err error) {
 	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
-	o.Smoke, o.ListsFailures, o.FullDisk = f.smoke, f.writeKnown != "", f.fullDisk
-	if (f.failFast || f.smoke) && f.writeKnown != "" {
-		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast or --smoke; " +
-			"--quick --write-known writes a list that --smoke can use")
+	o.Smoke, o.FullDisk = f.smoke, f.fullDisk
+	if f.failFast && f.writeKnown != "" {
+		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast")
 	}
 	if f.segmentMiB < 1 || f.segmentMiB > maxSegmentMiB {
 		return o, usageError("--segment-limit %d: must be from 1 to %d", f.segmentMiB, maxSegmentMiB)
@@ -258,7 +264,7 @@ func (f *vectorsRun) options() (o play.Options, err error) {
 		return o, err
 	}
 	if f.known != "" {
-		if o.Known, err = play.ReadKnown(f.known); err != nil {
+		if o.Known, err = known.Read(f.known); err != nil {
 			return o, usageError("--known: %w", err)
 		}
 	}

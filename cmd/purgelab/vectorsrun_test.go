@@ -90,7 +90,12 @@ func TestInterruptedVectorsReportWhatTheyHaveFound(t *testing.T) {
 		junit, err := os.ReadFile(filepath.Join(dir, "junit.xml"))
 		require.NoError(t, err)
 		require.Contains(t, string(junit), want.inJUnit)
-		require.NoFileExists(t, filepath.Join(dir, "known"))
+		list, err := os.ReadFile(filepath.Join(dir, "known"))
+		if want.code == exitViolated {
+			require.Contains(t, string(list), "a message is lost", "the list keeps what the run has found")
+		} else {
+			require.ErrorIs(t, err, os.ErrNotExist)
+		}
 	}
 }
 

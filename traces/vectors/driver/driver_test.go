@@ -20,6 +20,7 @@ import (
 	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/explain"
 	"purgelab/traces/vectors/driver/play"
+	"purgelab/traces/vectors/known"
 )
 
 // storedCases has a few generated cases, so that the quick tests need no TLC.
@@ -178,24 +179,23 @@ func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
 	require.Positive(t, report.Faults[0].Runs)
 }
 
-// listing is the options of a run whose failures are written to a list.
-var listing = play.Options{ListsFailures: true}
-
 // knownFailures writes the failures of a report as an editor on Windows would, and reads them again.
-func knownFailures(t *testing.T, report *explain.Report) play.Known {
+func knownFailures(t *testing.T, report *explain.Report) known.List {
+	var found known.List
+	report.AddFailuresTo(&found)
 	var list bytes.Buffer
-	require.NoError(t, play.WriteKnown(&list, report.Outcome))
+	require.NoError(t, found.Write(&list))
 	file := filepath.Join(t.TempDir(), "known.txt")
 	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(list.String(), "\n", "\r\n")), 0o666))
-	known, err := play.ReadKnown(file)
+	read, err := known.Read(file)
 	require.NoError(t, err)
-	return known
+	return read
 }
 
 func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	old := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes")), adapter.PowerLoss)
-	first := run(t, cases, listing, old)
+	first := run(t, cases, play.Options{}, old)
 	require.Equal(t, play.VerdictFail, first.Verdict)
 
 	known := knownFailures(t, first)
@@ -207,7 +207,7 @@ func TestKnownFailuresHideNoNewOne(t *testing.T) {
 
 	fixed := run(t, cases, options, without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.PowerLoss))
 	require.Equal(t, play.VerdictPass, fixed.Verdict)
-	require.Equal(t, len(known), fixed.Fixed)
+	require.Equal(t, len(known.Lines), fixed.Fixed)
 
 	other := run(t, cases, options, withoutFaults(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync")))
 	require.Equal(t, play.VerdictFail, other.Verdict)
@@ -240,7 +240,7 @@ func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
 			r.Result = adapter.Error
 		}
 	})
-	known := knownFailures(t, run(t, cases, listing, a))
+	known := knownFailures(t, run(t, cases, play.Options{}, a))
 	report := run(t, cases, play.Options{Known: known}, a)
 	require.Positive(t, report.Blocked)
 	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())

@@ -14,6 +14,7 @@ import (
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver/explain"
 	"purgelab/traces/vectors/driver/play"
+	"purgelab/traces/vectors/known"
 )
 
 // These tests run the broken and the correct logs of testdata/logs/records.py. It is a process, so the driver sees its threads.
@@ -206,8 +207,8 @@ func TestReportNamesTheChangeThatMatters(t *testing.T) {
 
 func TestKnownFailuresMatchALogWithThreads(t *testing.T) {
 	const switches = "prepares-in-thread zero-tail"
-	options := play.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, listing))}
-	require.NotEmpty(t, options.Known)
+	options := play.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, play.Options{}))}
+	require.NotEmpty(t, options.Known.Lines)
 	report := runRecordLog(t, "002", switches, options)
 	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.Zero(t, report.Fixed)
@@ -272,9 +273,9 @@ func TestFailuresThatOneFsyncRemovesFormOneGroup(t *testing.T) {
 
 // Release 0.5.0 wrote the list.
 func TestReleasedListOfKnownFailuresMatches(t *testing.T) {
-	known, err := play.ReadKnown("testdata/released/known.txt")
+	list, err := known.Read("testdata/released/known.txt")
 	require.NoError(t, err)
-	report := runRecordLog(t, "002", "zero-tail acks-failed-op", play.Options{Known: known})
+	report := runRecordLog(t, "002", "zero-tail acks-failed-op", play.Options{Known: list})
 	require.Equal(t, play.VerdictPass, report.Verdict, report.String())
 	require.Zero(t, report.Fixed)
 }

@@ -44,7 +44,7 @@ func TestSmokeRunRepeatsExactlyAndShowsWhatTheWholeRunDoes(t *testing.T) {
 func TestListOfTheWholeRunMatchesEveryPartOfIt(t *testing.T) {
 	cases := similarCases(t)[:3]
 	buggy := fileAdapter(trustsCache, noFileSync)
-	known := knownFailures(t, run(t, cases, listing, buggy))
+	known := knownFailures(t, run(t, cases, play.Options{}, buggy))
 	for name, part := range map[string]*explain.Report{
 		"smoke":     run(t, cases, play.Options{Known: known, Smoke: true}, buggy),
 		"last case": run(t, cases[2:], play.Options{Known: known}, buggy),

@@ -28,8 +28,7 @@ func (r Redactor) Text(text string) string {
 	return r.filter.Foreign.Replace(text)
 }
 
-// Call removes the arguments from the name of a call. Lists of known failures must match that name whatever the other
-// arguments are, so plain words and numbers stay.
+// Call removes the arguments from the name of a call. Plain words and numbers stay, because they name the call.
 func (r Redactor) Call(name string) string {
 	if r.filter == nil {
 		return name

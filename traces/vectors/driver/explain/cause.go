@@ -205,11 +205,7 @@ func racyCause(f play.Finding) cause {
 // causeOfError explains a failure whose request with the given index has had an I/O error.
 func (x *repeater) causeOfError(f play.Failure, at int) cause {
 	failed := f.Story[at]
-	crashes := []play.Plan{withCrashForError(f.Plan)}
-	if failed.Acknowledged && f.Plan.Second == nil {
-		crashes = append(crashes, crashes[0].MovedAfterReply())
-	}
-	for _, p := range crashes {
+	for _, p := range f.CrashesForError() {
 		if crashed, fails := x.repeat(f, p); fails {
 			return x.causeOf(x.minimize(crashed))
 		}
@@ -242,20 +238,6 @@ func (x *repeater) causeOfError(f play.Failure, at int) cause {
 func (c cause) alsoKnownAs(key string) cause {
 	c.keys = append(c.keys, key)
 	return c
-}
-
-// withCrashForError returns the plan with a crash in the place of its I/O error.
-func withCrashForError(p play.Plan) play.Plan {
-	if p.Second != nil {
-		p.Second = &adapter.Fault{Kind: adapter.CrashAtCall, Call: p.Second.Call}
-		return p
-	}
-	p.Fault = play.CrashThenPowerLoss
-	if p.Detour == play.LosePowerAtOnce {
-		p.Fault = play.PowerLoss
-	}
-	p.Detour, p.Reboots = play.NoDetour, false
-	return p
 }
 
 // causeOfCrash explains a failure that needs no dropped change. It moves the crash to earlier calls, until the failure

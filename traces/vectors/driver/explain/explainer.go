@@ -91,7 +91,11 @@ func (e *Explainer) add(result explained, f play.Failure, round int) {
 }
 
 // explained finds the cause of a failure. If an error ends those runs, the failure stays as it is, without a cause.
+// A known failure gets no run, and joins the others with its guarantee and its symptom.
 func (x *repeater) explained(ctx context.Context, f play.Failure) explained {
+	if f.Known {
+		return explained{f, cause{keys: []string{f.Entry.Guarantee + "; " + f.Entry.Symptom}}}
+	}
 	x.TurnTo(ctx, f)
 	minimal, c := x.explain(f)
 	if x.Err() != nil {

@@ -10,7 +10,7 @@ import (
 	"purgelab/traces/vectors/driver/play"
 )
 
-// Kind groups the failures that have the same cause. Known failures form kinds of their own.
+// Kind groups the failures that have the same cause. Known failures form kinds of their own, by their symptoms.
 type Kind struct {
 	// Cause is empty if the failures need no particular call. They then have the same symptom.
 	Cause string `json:"cause,omitempty"`

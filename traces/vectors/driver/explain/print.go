@@ -61,6 +61,9 @@ func cellsOf(row play.Row) string {
 	return fmt.Sprintf("%s\t%d of %d\t%s, step %d", status, row.Broken, row.Tested, row.Shortest.Case, row.Shortest.Step)
 }
 
+// mostGone is the number of known failures that have gone which a terminal lists.
+const mostGone = 40
+
 // notes returns the labelled lines below the table.
 func (r *Report) notes() [][2]string {
 	var notes [][2]string
@@ -89,7 +92,7 @@ func (r *Report) notes() [][2]string {
 		add("not tested", "%s", gap.Text)
 	}
 	if r.Smoke && !r.Interrupted && len(r.Kinds) > 0 {
-		add("smoke", "these bugs may violate further guarantees at the calls that were left out; --quick tries those")
+		add("smoke", "the log's bugs may violate further guarantees at the calls that were left out; --quick tries those")
 	}
 	if r.FailedFast {
 		add("stopped", "at the first failure")
@@ -100,10 +103,16 @@ func (r *Report) notes() [][2]string {
 	if r.Blocked > 0 {
 		add("blocked", "%s not injected, because the case fails by then without one", text.Plural(r.Blocked, "fault"))
 	}
-	if known := r.knownKinds(); known > 0 && !r.Complete {
-		add("known", "%s of failure occurred", text.Plural(known, "kind"))
-	} else if known > 0 || r.Fixed > 0 {
+	if known := r.knownKinds(); r.Fixed > 0 {
 		add("known", "%s of failure occurred; %s of the list did not", text.Plural(known, "kind"), text.Plural(r.Fixed, "line"))
+	} else if known > 0 {
+		add("known", "%s of failure occurred", text.Plural(known, "kind"))
+	}
+	for _, line := range r.Gone[:min(len(r.Gone), mostGone)] {
+		add("gone", "%s", excerpt.Message(line))
+	}
+	if len(r.Gone) > mostGone {
+		add("gone", "and %d more, which --json lists", len(r.Gone)-mostGone)
 	}
 	for _, reason := range r.Undecided {
 		add("undecided", "%s", reason)
@@ -215,6 +224,14 @@ func (k Kind) String() string {
 		b.WriteString("  disk      POSIX allows this power loss, but ext4 does not in its default mode\n")
 	}
 	printLine(&b, "assumes", f.Assumption)
+	if len(f.Similar) > 0 {
+		printLine(&b, "new", f.Entry.Failure.String())
+		var lines []string
+		for _, line := range f.Similar {
+			lines = append(lines, line.Failure.String())
+		}
+		printList(&b, "known", nextLine, lines)
+	}
 	printLine(&b, "saved", k.Saved)
 	printLine(&b, "private", k.Disks)
 	return b.String()

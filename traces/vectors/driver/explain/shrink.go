@@ -25,8 +25,8 @@ func (x *repeater) repeat(f play.Failure, p play.Plan) (play.Failure, bool) {
 	}
 	found := r.Findings[i]
 	found.Blamed = f.Finding.Blamed
-	same := r.Failure(found)
-	same.Signature, same.Known, same.Plan.Fixed = f.Signature, f.Known, nil
+	same := r.Failure(found).WithListingOf(f)
+	same.Plan.Fixed = nil
 	return same, true
 }
 

@@ -257,7 +257,7 @@ func (d *Directory) noticeStrayCalls(m *machine) {
 	}
 }
 
-// randomPart matches a UUID or a long number without leading zeros in a file's name. It would keep a list of known failures from matching again.
+// randomPart matches a UUID or a long number without leading zeros in a file's name. It would make the reports of equal runs differ.
 var randomPart = regexp.MustCompile(`(^|[^0-9a-f])([0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[1-9][0-9]{6,})\b`)
 
 // variablePart matches a UUID, the random name of a temporary file, or a number.

@@ -10,19 +10,19 @@ import (
 // but the permitted ones. No other function decides that a message is lost.
 func diagnose(v View, required, permitted []string) string {
 	switch {
-	case len(without(v.Messages, permitted)) > 0:
+	case len(Without(v.Messages, permitted)) > 0:
 		return MessageForbidden
 	case len(v.lacks(required)) > 0:
-		return messageLost
+		return MessageLost
 	}
 	return noAllowedState
 }
 
 // lacks returns those of the required messages that the view does not have.
-func (v View) lacks(required []string) []string { return without(required, v.Messages) }
+func (v View) lacks(required []string) []string { return Without(required, v.Messages) }
 
-// without returns the messages that remain after each of the others has cancelled one with its text.
-func without(messages, others []string) (rest []string) {
+// Without returns the messages that remain after each of the others has cancelled one with its text.
+func Without(messages, others []string) (rest []string) {
 	counts := make(map[string]int, len(others))
 	for _, m := range others {
 		counts[m]++
@@ -37,7 +37,7 @@ func without(messages, others []string) (rest []string) {
 }
 
 // common returns the messages that both lists have.
-func common(messages, others []string) []string { return without(messages, without(messages, others)) }
+func common(messages, others []string) []string { return Without(messages, Without(messages, others)) }
 
 // requiredBy returns the messages that each of the outcomes has at every start.
 func requiredBy(outcomes []vectors.Outcome) (required []string) {
@@ -64,7 +64,7 @@ func (t Table) Diagnose(v View) (vectors.Guarantee, string) {
 	}
 	var permitted []string
 	for _, o := range t.Outcomes {
-		permitted = append(permitted, without(o.Messages, permitted)...)
+		permitted = append(permitted, Without(o.Messages, permitted)...)
 	}
 	// A message that a view has twice is still a permitted one.
 	distinct := v
@@ -118,10 +118,10 @@ func (r Restart) Check(v View) (violations []Violation, lost []string) {
 	if symptom := diagnose(v, required, permitted); symptom != noAllowedState || moved || !v.IsContiguous() {
 		add(vectors.Messages, symptom)
 	}
-	if len(v.lacks(common(without(kept, required), r.Acknowledged))) > 0 {
+	if len(v.lacks(common(Without(kept, required), r.Acknowledged))) > 0 {
 		add(vectors.DurableAppends, Symptoms[vectors.DurableAppends])
 	}
-	returned := common(without(without(v.Messages, r.Latest.Messages), r.Next.Messages), r.Since)
+	returned := common(Without(Without(v.Messages, r.Latest.Messages), r.Next.Messages), r.Since)
 	if len(returned) > 0 && !r.MayLag && !r.Inexact {
 		add(vectors.DurableRemoval, Symptoms[vectors.DurableRemoval])
 	}

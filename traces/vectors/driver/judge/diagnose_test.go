@@ -17,13 +17,13 @@ func TestBoundsNameTheHarm(t *testing.T) {
 	}{
 		"the longest log":           {1, 5, "b c b e", ""},
 		"the shortest log":          {2, 4, "c b", ""},
-		"an early end":              {2, 3, "c", messageLost},
-		"a late start":              {3, 5, "b e", messageLost},
-		"a gap":                     {1, 5, "b b e", messageLost},
+		"an early end":              {2, 3, "c", MessageLost},
+		"a late start":              {3, 5, "b e", MessageLost},
+		"a gap":                     {1, 5, "b b e", MessageLost},
 		"a removed message":         {0, 4, "a b c b", MessageForbidden},
 		"a changed message":         {2, 4, "c x", MessageForbidden},
 		"messages in another order": {2, 4, "b c", noAllowedState},
-		"a start beyond the end":    {9, 4, "", messageLost},
+		"a start beyond the end":    {9, 4, "", MessageLost},
 	} {
 		require.Equal(t, c.want, bounds.Check(View{Start: c.start, End: c.end, Messages: strings.Fields(c.messages)}), name)
 	}
@@ -40,7 +40,7 @@ func TestRestartKeepsWhatBothViewsHave(t *testing.T) {
 	}
 	for want, views := range map[string][]View{
 		"":                               {view(1, "b c"), view(1, "b c d")},
-		messageLost:                      {view(2, "c")},
+		MessageLost:                      {view(2, "c")},
 		MessageForbidden:                 {view(1, "b c x")},
 		noAllowedState:                   {view(2, "b c"), view(1, "c b")},
 		Symptoms[vectors.DurableAppends]: {view(1, "b")},

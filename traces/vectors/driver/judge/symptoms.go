@@ -18,7 +18,7 @@ func (v *Violation) Error() string { return v.Symptom }
 
 // The symptoms of some views that no waiver allows.
 const (
-	messageLost       = "a message is lost"
+	MessageLost       = "a message is lost"
 	MessageForbidden  = "a message is readable that must not be"
 	noAllowedState    = "the offsets and messages form no allowed state"
 	WrongBookmark     = "the bookmark is wrong"

@@ -124,6 +124,19 @@ func (t Table) Lacking(v View) []string {
 	return v.lacks(requiredBy(slices.DeleteFunc(slices.Clone(t.Outcomes), func(o vectors.Outcome) bool { return len(o.Needs) > 0 })))
 }
 
+// Permitted returns the messages that some outcome without needs has.
+func (t Table) Permitted() map[string]bool {
+	permitted := map[string]bool{}
+	for _, o := range t.Outcomes {
+		if len(o.Needs) == 0 {
+			for _, m := range o.Messages {
+				permitted[m] = true
+			}
+		}
+	}
+	return permitted
+}
+
 // WithNeed returns the needs with one more. It leaves its argument unchanged.
 func WithNeed(needs []vectors.Guarantee, g vectors.Guarantee) []vectors.Guarantee {
 	if slices.Contains(needs, g) {

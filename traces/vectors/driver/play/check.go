@@ -31,7 +31,11 @@ func (r *run) failed(request adapter.Request, reply adapter.Reply) error {
 }
 
 func (r *run) noteFailed(request adapter.Request, reply adapter.Reply) {
+	noted := len(r.findings)
 	r.note(vectors.Opens, fmt.Sprintf("the request %s fails", request.Do), "ok", client.ResultText(reply))
+	if noted < len(r.findings) {
+		r.findings[noted].detail = errorDetail(r.findings[noted])
+	}
 }
 
 // checkReply compares the reply to an op with the expected one.
@@ -93,6 +97,7 @@ func (r *run) check(replica int, t judge.Table) (*vectors.Outcome, error) {
 		r.tested[vectors.DurableReads] = true
 		if completed := r.withUnacknowledged(t, v); completed != nil && !hasAppends(outcome) {
 			r.noteNeeds(completed, t, v)
+			r.noteDetails(t, v)
 			return nil, r.stop(vectors.DurableReads, judge.Symptoms[vectors.DurableReads], r.expected(t, v), v.String())
 		}
 	}
@@ -102,12 +107,14 @@ func (r *run) check(replica int, t judge.Table) (*vectors.Outcome, error) {
 		if replica == client.Subject {
 			r.noteLostAppend(t.Lacking(v))
 		}
+		r.noteDetails(t, v)
 		return nil, err
 	}
 	if log := r.variant.segments; log != nil && r.step == 0 {
 		r.recoveredSegments = len(log.Rolls) + 1
 	}
 	r.noteNeeds(outcome, t, v)
+	r.noteDetails(t, v)
 	return outcome, r.checkReads(replica, v)
 }
 

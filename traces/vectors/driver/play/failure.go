@@ -51,8 +51,8 @@ type Failure struct {
 
 	// Concurrent is set if the log makes calls from background threads.
 	Concurrent bool `json:"-"`
-	// Known is set if the user's list has the failure. It and signature are set once an Observer has got it.
-	Known     bool   `json:"-"`
+	// These are set once an Observer has got it.
+	listing
 	Signature string `json:"-"` // see signatureOf
 	taken     bool
 	// Both end with the request that shows the failure.
@@ -202,6 +202,9 @@ func (f Failure) Violates(g vectors.Guarantee) bool {
 // signatureOf returns a text that is equal for failures which differ only in their case, their step and their numbers.
 // Finding a cause takes several runs, so the driver does it once for each signature.
 func signatureOf(f Failure) string {
+	if f.Known { // it needs no cause
+		return f.Entry.Failure.String()
+	}
 	var events []string
 	for _, x := range f.Story {
 		if x.Reply.Reached {
@@ -216,5 +219,5 @@ func signatureOf(f Failure) string {
 	}
 	slices.Sort(events)
 	return fmt.Sprintln(f.Guarantee, f.Symptom, f.Finding.ErrorPattern(), f.Fault, f.Plan.Reboots, f.OnlyPOSIX, f.Finding.losesAppend,
-		f.NeedsLongMessage(), f.Known, slices.Compact(events))
+		f.NeedsLongMessage(), slices.Compact(events))
 }

@@ -1,183 +1,148 @@
 package play
 
 import (
-	"fmt"
-	"io"
-	"maps"
-	"regexp"
+	"context"
 	"slices"
-	"strconv"
-	"strings"
 
-	"purgelab/internal/excerpt"
-	"purgelab/internal/textfile"
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/known"
 )
 
-// Known is a set of failures that a user expects. A failure that differs from each of them in any field is new.
-type Known map[knownFailure]bool
+// This file compares failures with the user's list. entry.go describes them for it.
 
-// A knownFailure is one line of a list of known failures.
-type knownFailure struct {
-	caseName  string
-	step      int
-	guarantee vectors.Guarantee
-	symptom   string
-	fault     string
-	faultStep int
-	call      string
+// A listing is what the user's list says about a failure.
+type listing struct {
+	// Known is set if the list covers the failure.
+	Known bool `json:"-"`
+	// Entry is the failure's own line. Similar holds the list's lines with its symptom, unless it is known.
+	Entry   known.Line   `json:"-"`
+	Similar []known.Line `json:"-"`
+	// alike holds the descriptions of which the list must cover one.
+	alike []known.Failure
 }
 
-func (f Failure) entry() knownFailure {
-	k := knownFailure{f.Case, f.Step, f.Guarantee, f.Finding.Symptom, f.Fault, f.FaultStep, f.Call}
-	if k.guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
-		k.guarantee = f.Finding.Guarantee
-	}
-	if f.Finding.Reopening == OpensIntact { // its line must not excuse a log that stays closed
-		k.symptom += ", but only once"
-	}
-	return k
+// WithListingOf returns the failure as a stand-in for another one that an Observer has got.
+func (f Failure) WithListingOf(other Failure) Failure {
+	f.Signature, f.listing = other.Signature, other.listing
+	return f
 }
 
-// entries returns the lines that match a failure. A log that may stay closed may also fail only once.
-func (f Failure) entries() []knownFailure {
-	lasting := f
-	lasting.Finding.Reopening = NotReopened
-	return []knownFailure{f.entry(), lasting.entry()}
+func (o Options) isNew(f Failure) bool { return !f.Known && !slices.Contains(o.Waive, f.Guarantee) }
+
+// lookUpKnown compares a failure of the case with the list.
+func (c *caseRunner) lookUpKnown(ctx context.Context, f Failure) listing {
+	list := c.options.Known
+	l := listing{alike: entriesOf(f)}
+	l.Entry = known.Line{Failure: l.alike[0], Case: f.Case, BeyondSmoke: c.beyondSmoke}
+	if slices.ContainsFunc(l.alike, list.Covers) || len(releasedLinesOf(f, list)) > 0 {
+		l.Known = true
+		return l
+	}
+	for _, entry := range l.alike {
+		l.Similar = append(l.Similar, list.WithSymptomOf(entry)...)
+	}
+	if len(l.Similar) == 0 || l.Entry.Fault != known.IOError {
+		return l
+	}
+	// Any call that a change adds can fail, and the restart that follows shows the old bug. The error is a new cause
+	// only if a crash in its place leaves no listed failure.
+	l.alike = append(l.alike, c.entriesWithoutError(ctx, f)...)
+	if slices.ContainsFunc(l.alike, list.Covers) || ctx.Err() != nil { // the interrupt leaves the run undecided
+		l.Known, l.Similar = true, nil
+	}
+	return l
 }
 
-func (k knownFailure) String() string {
-	line := fmt.Sprintf("%s step %d: %s: %s; fault %s", k.caseName, k.step, k.guarantee, k.symptom, k.fault)
-	if k.faultStep > 0 {
-		line += fmt.Sprint(" in step ", k.faultStep)
-	}
-	if k.call != "" {
-		line += " at " + k.call
-	}
-	return line
-}
-
-var knownLine = regexp.MustCompile(`^(.+?) step (\d{1,9}): ([a-z-]+): (.+?); fault (\S+)(?: in step (\d{1,9}))?(?: at (.+))?$`)
-
-func parseKnown(line string) (_ knownFailure, ok bool) {
-	fields := knownLine.FindStringSubmatch(line)
-	if fields == nil {
-		return knownFailure{}, false
-	}
-	step, _ := strconv.Atoi(fields[2])
-	faultStep, _ := strconv.Atoi(fields[6]) // 0 if the line has none
-	return knownFailure{fields[1], step, vectors.Guarantee(fields[3]), fields[4], fields[5], faultStep, fields[7]}, true
-}
-
-// maxKnownMiB bounds the size of a list.
-const maxKnownMiB = 256
-
-// ReadKnown reads a list that WriteKnown wrote. It skips empty lines, and comments that begin with "#".
-func ReadKnown(file string) (Known, error) {
-	text, err := textfile.ReadFile(file, maxKnownMiB)
-	if err != nil {
-		return nil, err
-	}
-	known := Known{}
-	for i, line := range textfile.Lines(string(text)) {
-		line = strings.TrimSpace(strings.TrimPrefix(line, textfile.BOM)) // of lists that were concatenated
-		if line == "" || strings.HasPrefix(line, "#") {
+// entriesWithoutError describes the first run that fails like f with a crash in the place of its I/O error.
+func (c *caseRunner) entriesWithoutError(ctx context.Context, f Failure) []known.Failure {
+	c.rerunner.TurnTo(ctx, f)
+	for _, p := range f.CrashesForError() {
+		r := c.rerunner.RunOnce(p)
+		if r == nil {
 			continue
 		}
-		entry, ok := parseKnown(line)
-		if !ok {
-			return nil, fmt.Errorf("%s:%d: %s is not a line that --write-known writes", file, i+1, excerpt.Value(line))
-		}
-		known[entry] = true
-	}
-	return known, nil
-}
-
-const knownHeader = "# Known failures, for purgelab vectors run --known."
-
-// IsWrittenList reports whether a text has only lines that WriteKnown writes. A run cannot restore any other, such as a comment.
-func IsWrittenList(r io.Reader) bool {
-	text, err := textfile.ReadAll(r, maxKnownMiB)
-	lines := textfile.Lines(string(text))
-	if err != nil || strings.TrimSpace(lines[0]) != knownHeader {
-		return false
-	}
-	for _, line := range lines[1:] {
-		if line := strings.TrimSpace(line); line != "" && (line[0] == '#' || !knownLine.MatchString(line)) {
-			return false
+		if i := slices.IndexFunc(r.Findings, f.Finding.SameAs); i >= 0 && r.Findings[i].detail == f.Finding.detail {
+			return entriesOf(r.Failure(r.Findings[i]))
 		}
 	}
-	return true
+	return nil
 }
 
-// WithCalls returns the list with other names for its calls.
-func (k Known) WithCalls(rename func(call string) string) Known {
-	entries := Known{}
-	for entry := range k {
-		entry.call = rename(entry.call)
-		entries[entry] = true
+// CrashesForError returns the plans that have a crash in the place of the failure's I/O error: at its call, and after the
+// reply if that was ok.
+func (f Failure) CrashesForError() []Plan {
+	p := f.Plan
+	if p.Second != nil {
+		second := *p.Second
+		second.Kind = ProcessCrash.AtCall
+		p.Second = &second
+		return []Plan{p}
 	}
-	return entries
-}
-
-// WriteKnown lists every failure of the outcomes that is not waived. Their runs must have had Options.ListsFailures.
-func WriteKnown(w io.Writer, outcomes ...Outcome) error {
-	var lines []string
-	for _, r := range outcomes {
-		for _, f := range r.Failures {
-			lines = append(lines, f.entry().String()+"\n")
-		}
+	p.Fault = CrashThenPowerLoss
+	if p.Detour == LosePowerAtOnce {
+		p.Fault = PowerLoss
 	}
-	slices.Sort(lines)
-	_, err := io.WriteString(w, knownHeader+"\n"+strings.Join(slices.Compact(lines), ""))
-	return err
-}
-
-// withoutFault returns the entry without the kind and the call of a fault within a step.
-func (k knownFailure) withoutFault() knownFailure {
-	if k.call != "" {
-		k.fault, k.call = "", ""
+	p.Detour, p.Reboots = NoDetour, false
+	if slices.ContainsFunc(f.Story, func(x Exchange) bool { return x.HasIOError() && x.Acknowledged }) {
+		return []Plan{p, p.MovedAfterReply()}
 	}
-	return k
+	return []Plan{p}
 }
 
-// withoutFaults applies withoutFault to each entry.
-func (k Known) withoutFaults() Known {
-	entries := Known{}
-	for entry := range k {
-		entries[entry.withoutFault()] = true
+// releasedLinesOf returns the lines in the format of earlier releases that cover a failure.
+func releasedLinesOf(f Failure, list known.List) (lines []known.ReleasedLine) {
+	guarantee := f.Guarantee
+	if guarantee == vectors.TornWrites { // those lines name the guarantee that the tear has broken
+		guarantee = f.Finding.Guarantee
 	}
-	return entries
-}
-
-// faultVaries reports whether another run may attribute the failure to another fault of the same step. The calls of
-// threads have no fixed order, and a filling changes the calls.
-func (f Failure) faultVaries() bool { return f.Concurrent || f.Variant.filled() }
-
-func (o Options) isNew(f Failure) bool {
-	known := slices.ContainsFunc(f.entries(), func(k knownFailure) bool { return o.Known[k] || f.faultVaries() && o.knownSteps[k.withoutFault()] })
-	return !known && !slices.Contains(o.Waive, f.Guarantee)
-}
-
-// needsAttribution reports whether a list may name the failure by another fault, which leaves the same disk.
-func (o Options) needsAttribution(f Failure) bool {
-	if f.taken || f.Call == "" || f.faultVaries() || slices.Contains(o.Waive, f.Guarantee) {
-		return false
-	}
-	return o.ListsFailures || o.isNew(f) && slices.ContainsFunc(f.entries(), func(k knownFailure) bool { return o.knownSteps[k.withoutFault()] })
-}
-
-// notSeen counts the known failures of the given cases that are not among failures.
-func (k Known) notSeen(failures []Failure, cases map[string]bool) int {
-	left, varying := maps.Clone(k), Known{}
-	for _, f := range failures {
-		for _, entry := range f.entries() {
-			delete(left, entry)
-			if f.faultVaries() {
-				varying[entry.withoutFault()] = true
+	// The calls of threads have no fixed order, and a filling changes the calls.
+	varies := f.Concurrent || f.Variant.filled()
+	for _, symptom := range f.Finding.withReopening(f.Finding.Symptom) {
+		place := known.Place{Case: f.Case, Step: f.Step, FaultStep: f.FaultStep, Guarantee: string(guarantee), Symptom: symptom}
+		for _, line := range list.Released[place] {
+			if line.Covers(f.Fault, f.Call != "", varies) {
+				lines = append(lines, line)
 			}
 		}
 	}
-	maps.DeleteFunc(left, func(entry knownFailure, _ bool) bool { return varying[entry.withoutFault()] || !cases[entry.caseName] })
-	return len(left)
+	return lines
+}
+
+// AddFailuresTo adds each failure that is not waived to a list.
+func (r Outcome) AddFailuresTo(list *known.List) {
+	for _, f := range r.Failures {
+		list.Add(f.Entry)
+	}
+}
+
+// addGone lists the known failures that the run would have shown, and has not. decided holds the cases that have had
+// all their runs.
+func (r *Outcome) addGone(o Options, decided map[string]bool) {
+	var seen []known.Failure
+	seenReleased := map[string]bool{}
+	for _, f := range r.Failures {
+		seen = append(seen, f.alike...)
+		for _, line := range releasedLinesOf(f, o.Known) {
+			seenReleased[line.Text] = true
+		}
+	}
+	waived := func(guarantee string) bool { return slices.Contains(o.Waive, vectors.Guarantee(guarantee)) }
+	for _, line := range o.Known.NotSeen(seen) {
+		needsPOSIX := line.Fault == known.POSIXPowerLoss || line.Then == known.POSIXPowerLoss
+		switch {
+		case waived(line.Guarantee), needsPOSIX && !o.POSIX, line.BeyondSmoke && !r.Complete:
+		case decided[line.Case], line.Case == "":
+			r.Gone = append(r.Gone, line.String())
+		}
+	}
+	for place, lines := range o.Known.Released {
+		for _, line := range lines {
+			if r.Complete && decided[place.Case] && !waived(place.Guarantee) && !seenReleased[line.Text] {
+				r.Gone = append(r.Gone, line.Text)
+			}
+		}
+	}
+	slices.Sort(r.Gone)
+	r.Gone = slices.Compact(r.Gone)
+	r.Fixed = len(r.Gone)
 }

@@ -1,6 +1,9 @@
 package play
 
-import "purgelab/traces/vectors"
+import (
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/known"
+)
 
 // Waivable lists the guarantees that a user may waive.
 var Waivable = []vectors.Guarantee{
@@ -11,11 +14,9 @@ var Waivable = []vectors.Guarantee{
 // Options are the user's choices for a run of a suite.
 type Options struct {
 	Waive []vectors.Guarantee
-	Known Known
+	Known known.List
 	// Smoke ends the run once each class of calls has had its faults.
 	Smoke bool
-	// ListsFailures must be set if WriteKnown gets the report.
-	ListsFailures bool
 	// POSIX repeats each case with the power losses that POSIX allows and ext4 does not. It needs the feature Directory.
 	POSIX bool
 	// FailFast ends the run at the first failure that is neither waived nor known.
@@ -29,6 +30,4 @@ type Options struct {
 
 	// Progress may be nil, and is called from any goroutine.
 	Progress func(Progress)
-
-	knownSteps Known // see Known.withoutFaults
 }

@@ -25,8 +25,9 @@ type Outcome struct {
 	Blocked int `json:"blocked"`
 	// Undecided says why the run cannot pass, even if it has no new failure.
 	Undecided []string `json:"undecided,omitempty"`
-	// Fixed counts the known failures of these cases that did not occur.
-	Fixed int `json:"known_not_seen"`
+	// Gone holds the lines of known failures that this run would have shown, and has not. Fixed counts them.
+	Gone  []string `json:"known_gone,omitempty"`
+	Fixed int      `json:"known_not_seen"`
 	// FailedFast is set if Options.FailFast has ended the run.
 	FailedFast bool `json:"failed_fast,omitempty"`
 	// FileSystem is "ext4" or "POSIX", whose states the power losses have left. It is empty if the adapter injects them.
@@ -41,6 +42,8 @@ type Outcome struct {
 	// Complete is set if each call has had its faults, and Interrupted if a signal has ended the run.
 	Complete    bool `json:"complete"`
 	Interrupted bool `json:"interrupted,omitempty"`
+	// EndedEarly is set if a signal, a failure or an undecided case has kept the run from making all its runs.
+	EndedEarly bool `json:"-"`
 	// Filling describes the messages after which some runs have begun, so that a segment rolls.
 	Filling *FillingSize `json:"filling,omitempty"`
 	// SegmentsRead is the most segments that a recovery has read, and SegmentsUnlinked the most that a removal has unlinked.
@@ -76,7 +79,7 @@ const (
 	Waived    Status = "waived"
 	NotTested Status = "not tested"
 	// Undecided means that the run has found no violation, but has ended before each class of calls had its faults, or
-	// has found another bug and left out calls, or has had a full disk that differs from a real one, or a log that stores
+	// has found a new bug and left out calls, or has had a full disk that differs from a real one, or a log that stores
 	// data outside its directory.
 	Undecided Status = "undecided"
 )
@@ -110,6 +113,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	declared, cases, results, o := s.declared, s.cases, s.results, s.options
 	r := &Outcome{Suite: cases[0].Suite, Features: declared.Features, FileSystem: fileSystem(declared, o)}
 	r.Smoke, r.Complete, r.Interrupted = o.Smoke, s.finished, interrupted
+	r.EndedEarly = interrupted || !s.finished && !(o.Smoke && s.classesCovered)
 	var failures []Failure
 	tested, injected, ran, notRun := map[vectors.Guarantee]int{}, map[*Fault]int{}, map[string]bool{}, 0
 	for i, result := range results {
@@ -125,7 +129,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 		case result.undecided != "":
 			r.Undecided = append(r.Undecided, cases[i].Name+", "+result.undecided)
 		default:
-			ran[cases[i].Name] = s.finished
+			ran[cases[i].Name] = s.classesCovered
 		}
 		r.addCase(result)
 		failures = append(failures, result.failures...)
@@ -139,9 +143,9 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 		}
 	}
 	slices.SortStableFunc(failures, Plainer)
-	// A bug can violate further guarantees at the other calls of its class.
-	hasBug := slices.ContainsFunc(failures, func(f Failure) bool { return !slices.Contains(o.Waive, f.Guarantee) })
-	decided := s.classesCovered && (s.finished || !hasBug) && s.StoredElsewhere == ""
+	// A new bug can violate further guarantees at the other calls of its class.
+	hasNewBug := slices.ContainsFunc(failures, o.isNew)
+	decided := s.classesCovered && (s.finished || !hasNewBug) && s.StoredElsewhere == ""
 	overdrawn := some(results, func(c *caseResult) bool { return c.overdrawn })
 	for _, g := range guarantees {
 		if !o.FullDisk && NeedsFullDisk(g) {
@@ -180,7 +184,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	case s.stopped() != nil:
 		r.Undecided = append(r.Undecided, afterUndecided(notRun))
 	default:
-		r.Fixed = o.Known.notSeen(r.Failures, ran)
+		r.addGone(o, ran)
 		r.addDoubts(faultsRemoval(cases, results))
 		r.addMissingEvidence(declared, results, o)
 	}

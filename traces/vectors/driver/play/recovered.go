@@ -35,11 +35,6 @@ func (m recovered) freeUnsharedDisks() {
 	maps.DeleteFunc(m.frozen, func(_ site, d *frozenDisk) bool { return !d.surveyed })
 }
 
-// forgetStep lets the faults of a step recover from all disks again.
-func (m recovered) forgetStep(step int) {
-	maps.DeleteFunc(m.seen, func(key recoveryKey, _ bool) bool { return key.step == step })
-}
-
 // A site is a call of a step.
 type site struct {
 	step, call          int

@@ -63,7 +63,6 @@ type Observer func(ctx context.Context, rerunner *Rerunner, failures []Failure, 
 // Run runs the cases of one suite, each on whichever of the injectors is free. The outcome does not depend on their
 // number, unless the run ends early. If ctx ends, Run returns the outcome so far. The Rerunner can repeat its failures.
 func Run(ctx context.Context, injectors []inject.Injector, declared client.Declaration, cases []Case, o Options, observe Observer) (Outcome, *Rerunner, error) {
-	o.knownSteps = o.Known.withoutFaults()
 	cases = slices.Clone(cases)
 	if slices.ContainsFunc(cases, Case.isOnAFullDisk) {
 		o.FullDisk = true
@@ -238,7 +237,7 @@ func (s *schedule) runRest(ctx context.Context, runners []*caseRunner) error {
 	progress := s.newProgress("the remaining calls, by case", len(runners))
 	return s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
 		defer progress.step()
-		c.defers = false
+		c.defers, c.beyondSmoke = false, true
 		for len(c.pending) > 0 {
 			t := c.pending[0]
 			c.pending = c.pending[1:]
@@ -256,18 +255,8 @@ func (s *schedule) runRest(ctx context.Context, runners []*caseRunner) error {
 }
 
 // runTarget runs one target, and reports its failures.
-//
-// A failure is attributed to the first fault that leaves its disk, and a list of known failures names that fault. If
-// the list depends on it, the step therefore gets all its faults in their own order.
 func (s *schedule) runTarget(ctx context.Context, c *caseRunner, t target) error {
-	if t.plan.Armed && c.repeated[t.plan.Step] {
-		return nil
-	}
-	err := c.inject(ctx, t)
-	if err == nil && slices.ContainsFunc(c.failures, s.options.needsAttribution) {
-		err = c.repeatStep(ctx, t.plan.Step)
-	}
-	if err != nil {
+	if err := c.inject(ctx, t); err != nil {
 		return err
 	}
 	return cmp.Or(s.report(ctx, c), s.stopped())
@@ -275,18 +264,18 @@ func (s *schedule) runTarget(ctx context.Context, c *caseRunner, t target) error
 
 // report passes on the failures of a case that are new since the last call, and frees their requests and disks.
 func (s *schedule) report(ctx context.Context, c *caseRunner) error {
-	if s.options.FailFast && slices.ContainsFunc(c.failures, s.options.isNew) {
-		s.failed.Store(true)
-	}
 	var fresh []Failure
 	for i := range c.failures {
 		f := &c.failures[i]
 		if !f.taken && !slices.Contains(s.options.Waive, f.Guarantee) {
-			f.Known = !s.options.isNew(*f)
+			f.listing = c.lookUpKnown(ctx, *f)
 			f.Signature = signatureOf(*f)
 			fresh = append(fresh, *f)
 		}
 		f.taken, f.Story, f.Transcript = true, nil, nil
+	}
+	if s.options.FailFast && slices.ContainsFunc(fresh, s.options.isNew) {
+		s.failed.Store(true)
 	}
 	slices.SortStableFunc(fresh, Plainer)
 	s.observe(ctx, c.rerunner, fresh, s.round)

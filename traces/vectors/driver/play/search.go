@@ -75,8 +75,9 @@ type caseRunner struct {
 	recovered
 
 	pending           []target
-	plannedConcurrent bool         // the log had shown its threads when the targets were listed
-	repeated          map[int]bool // the steps for which repeatStep has run
+	plannedConcurrent bool // the log had shown its threads when the targets were listed
+	// beyondSmoke is set during the runs that a smoke run leaves out.
+	beyondSmoke bool
 	// defers is set while the faults in a recovery become pending targets, instead of following their first fault.
 	defers bool
 }
@@ -86,6 +87,7 @@ func newCaseRunner(c Case, result *caseResult, v Variant, declared client.Declar
 		declared = declared.WithoutPeers()
 	}
 	runner := &caseRunner{caseResult: result, Case: c, variant: v, declared: declared, options: o}
+	runner.beyondSmoke = !c.Quick && c.segments == 0 && c.full == nil
 	runner.inexact = c.Suite == vectors.DeleteRecordsSuite && slices.Contains(o.Waive, vectors.ExactDeletion)
 	for _, s := range c.Steps {
 		runner.after = append(runner.after, judge.NewTable(s.Outcomes, s.Resend, declared.Features))

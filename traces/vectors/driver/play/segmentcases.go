@@ -130,7 +130,7 @@ func (s *schedule) logOfSegmentCase(ctx context.Context, number int) *fill.Segme
 		return few
 	case number == acrossMany && s.Fits(few, manySegments):
 		return fillSegments(manySegments)
-	case number == acrossMany, s.mostUnlinked() >= minUnlinked, s.segmentCaseHasFailed():
+	case number == acrossMany, s.mostUnlinked() >= minUnlinked:
 		return nil
 	case s.Fits(few, mostSegments):
 		return fillSegments(mostSegments)

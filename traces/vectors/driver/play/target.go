@@ -2,7 +2,6 @@ package play
 
 import (
 	"context"
-	"slices"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -28,7 +27,7 @@ type callKey struct {
 // planTargets runs the case without faults at calls, and lists its targets.
 func (c *caseRunner) planTargets(ctx context.Context) error {
 	c.controls, c.recovered, c.pending = map[string]*run{}, newRecovered(), nil
-	c.begun, c.plannedConcurrent, c.repeated = true, c.injector.Concurrent(), map[int]bool{}
+	c.begun, c.plannedConcurrent = true, c.injector.Concurrent()
 	crashes, err := c.control(ctx, Plan{Fault: ProcessCrash})
 	if err != nil {
 		return err
@@ -47,7 +46,7 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 	return nil
 }
 
-// targetsOf lists the targets of a step, in the order that decides which fault a failure is attributed to.
+// targetsOf lists the targets of a step, the weakest fault first.
 func (c *caseRunner) targetsOf(ctx context.Context, step int) (targets []target, err error) {
 	for _, f := range faults {
 		if f.missing(c.declared) != "" || !c.takes(step, f) {
@@ -169,29 +168,6 @@ func (c *caseRunner) takes(step int, f *Fault) bool {
 		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.Supports(s.Ops[0]))
 	}
 	return s.Action == vectors.Recover || s.Action == vectors.Install && c.Steps[step-1].Action != vectors.Recover
-}
-
-// repeatStep runs all targets of a step again, in their order, and replaces its failures with theirs.
-func (c *caseRunner) repeatStep(ctx context.Context, step int) error {
-	targets, err := c.targetsOf(ctx, step)
-	if err != nil {
-		return err
-	}
-	c.forgetStep(step)
-	c.repeated[step] = true
-	c.pending = slices.DeleteFunc(c.pending, func(t target) bool { return t.plan.Armed && t.plan.Step == step })
-	c.failures = slices.DeleteFunc(c.failures, func(f Failure) bool {
-		return f.Plan.Armed && f.Plan.Step == step && f.Variant == c.variant && !slices.Contains(c.options.Waive, f.Guarantee)
-	})
-	defers := c.defers
-	defer func() { c.defers = defers }()
-	c.defers = false
-	for _, t := range targets {
-		if err := c.inject(ctx, t); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // omittable returns the steps that can be left out together with one, or nil.
