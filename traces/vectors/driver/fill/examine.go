@@ -22,6 +22,8 @@ type Examination struct {
 	Unrolled []*Segments
 	// Failing, unless it is nil, holds the appends of which the last has failed.
 	Failing *Segments
+	// NeedsLarger is set, and nothing else, if ExamineSmall has found no roll.
+	NeedsLarger bool
 
 	// found is the filler that has found the roll.
 	found filler
@@ -30,13 +32,25 @@ type Examination struct {
 
 // Examine finds out what no case shows. A request that fails only ends it.
 func Examine(ctx context.Context, d *inject.Directory, suite string, segmentLimit int) Examination {
+	return examine(ctx, d, suite, segmentLimit, false)
+}
+
+// ExamineSmall is Examine for a log that rolls, or fails, within a small part of the limit. It costs little for any other.
+func ExamineSmall(ctx context.Context, d *inject.Directory, suite string, segmentLimit int) Examination {
+	return examine(ctx, d, suite, segmentLimit, true)
+}
+
+func examine(ctx context.Context, d *inject.Directory, suite string, segmentLimit int, onlySmall bool) Examination {
 	d.Begin(inject.Setup{})
 	w := writer{dir: d, ctx: ctx, suite: suite}
 	if op := w.storedElsewhere(); op != "" {
 		return Examination{StoredElsewhere: op}
 	}
 	t := filler{writer: w}
-	f, err := t.find(segmentLimit)
+	f, err := t.find(segmentLimit, onlySmall)
+	if err == errNeedsLarger {
+		return Examination{NeedsLarger: true}
+	}
 	e := Examination{Filling: f, Rolls: t.segment > 0, Failing: t.failing, found: t, limit: newFillLimit(segmentLimit)}
 	if !e.Rolls {
 		e.Unrolled = t.unrolled

@@ -63,12 +63,13 @@ type filler struct {
 
 var (
 	errSmallSegments = errors.New("short messages fill a segment")
+	errNeedsLarger   = errors.New("no small segment has rolled")
 	// errNoRoll wraps the limit that a pass has reached.
 	errNoRoll = errors.New("the log has begun no new file")
 )
 
 // find returns the fullest filling of a log, or an error that says why it has found none.
-func (t *filler) find(segmentLimit int) (*Filling, error) {
+func (t *filler) find(segmentLimit int, onlySmall bool) (*Filling, error) {
 	limit := newFillLimit(segmentLimit)
 	small := limit
 	small.bytes /= 64
@@ -76,6 +77,9 @@ func (t *filler) find(segmentLimit int) (*Filling, error) {
 	var withLong error
 	// Small segments come first, because a log that rolls by count would also do so after many large messages.
 	for _, within := range []fillLimit{small, limit} {
+		if onlySmall && within == limit {
+			return nil, errNeedsLarger
+		}
 		for _, byCount := range []bool{false, true} {
 			bulk, size, err := t.findBulk(byCount, within)
 			if err == nil {

@@ -69,6 +69,8 @@ type machine struct {
 // An Observation is what the disk has seen of a request.
 type Observation struct {
 	Calls []CallID
+	// Sizes holds the bytes that each of them has written. It is nil if the log also stores to mappings.
+	Sizes []int
 	// Before holds the disk before each of the first powerfs.MaxSnapshots, in a survey.
 	Before []*powerfs.Snapshot
 	// FirstCall is the disk's number for the first of them. It is 0 for a request that only reads.

@@ -36,8 +36,11 @@ func (u *fileUses) note(c powerfs.Call) (onlyReads bool) {
 		case powerfs.Write:
 			u.written[file] = true
 		case powerfs.Rename, powerfs.Link:
-			u.renamedTo[file] = append(u.renamedTo[file], FilePattern(c.To))
-			u.written[FilePattern(c.To)] = u.written[FilePattern(c.To)] || u.written[file]
+			to := FilePattern(c.To)
+			if !slices.Contains(u.renamedTo[file], to) { // a log may rename a file with a new random name in each op
+				u.renamedTo[file] = append(u.renamedTo[file], to)
+			}
+			u.written[to] = u.written[to] || u.written[file]
 		}
 	}
 	return slices.Contains(powerfs.ReadKinds, c.Kind)

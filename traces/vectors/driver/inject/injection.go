@@ -221,6 +221,9 @@ func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	d.latest.Calls, d.latest.Before = in.calls, in.before
 	for _, c := range in.full {
 		d.latest.Written += c.Bytes
+		if !d.host.WasMapped() {
+			d.latest.Sizes = append(d.latest.Sizes, c.Bytes)
+		}
 	}
 	switch {
 	case atReply && reply.Result == adapter.OK:

@@ -22,7 +22,9 @@ const (
 	byPrevious
 	// byNeighbours tells apart the op, the fault, the call, and the calls before and after it.
 	byNeighbours
-	// byContext combines these. For the other faults, it has the next step in place of the previous one.
+	// byNext adds the next step to the class byCall of the other faults. A smoke run ends after this level.
+	byNext
+	// byContext combines the neighbours with the previous or the next step.
 	byContext
 	levels
 )
@@ -32,7 +34,7 @@ type classes [levels]string
 
 // classesOfCase returns the classes of the control with power losses, which each case needs.
 func (c *caseRunner) classesOfCase() (all classes) {
-	all[c.variant.levels()-1] = c.Name
+	all[min(c.variant.levels()-1, byNext)] = c.Name
 	return all
 }
 
@@ -50,6 +52,7 @@ func (c *caseRunner) classesAt(p Plan, call int, calls []inject.CallID) (all cla
 	case p.Fault == ProcessCrash && c.declared.Has(adapter.PowerLoss):
 		// CrashThenPowerLoss recovers from the same disks.
 	default: // the next step decides whether the damage is repaired in time
+		all[byNext] = all[byCall] + c.nameOfStep(p.Step+1)
 		all[byContext] = all[byNeighbours] + messages + c.nameOfStep(p.Step+1)
 	}
 	return all
@@ -60,10 +63,13 @@ func (c *caseRunner) classesInRecovery(first *run, second *adapter.Fault) classe
 	step, calls := first.plan.Step, first.restartCalls
 	what := fmt.Sprint("second ", second.Kind, " ")
 	neighbours := what + c.neighbourhood(calls, second.Call)
+	call := fmt.Sprint(what, callText(calls, second.Call), c.hasMessages(step-1))
+	firstFault := fmt.Sprintln(stepName(c.Steps[step]), first.plan.Fault.name, first.assumesTear)
 	return classes{
-		byCall:       fmt.Sprint(what, callText(calls, second.Call), c.hasMessages(step-1)),
+		byCall:       call,
 		byNeighbours: neighbours,
-		byContext:    fmt.Sprint(neighbours, stepName(c.Steps[step]), first.plan.Fault.name, c.hasMessages(step-1), c.hasMessages(step), first.assumesTear),
+		byNext:       call + firstFault,
+		byContext:    fmt.Sprint(neighbours, firstFault, c.hasMessages(step-1), c.hasMessages(step)),
 	}
 }
 
@@ -90,7 +96,7 @@ func (c *caseRunner) neighbourhood(calls []inject.CallID, call int) string {
 	switch {
 	case call < 0:
 		return callText(calls, call) + callSet(calls)
-	case c.plannedConcurrent:
+	case c.numbersCalls:
 		return fmt.Sprint(callText(calls, call), min(calls[call].Nth, distinct))
 	}
 	text := ""

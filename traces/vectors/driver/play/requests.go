@@ -114,7 +114,7 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen inject.
 	r.startRose = r.startRose || seen.RaisedStart
 	r.overdrawn = r.overdrawn || seen.Overdrawn
 	if len(seen.Calls) > len(r.stepCalls[r.step]) {
-		r.stepCalls[r.step] = seen.Calls
+		r.stepCalls[r.step], r.stepSizes[r.step] = seen.Calls, seen.Sizes
 	}
 	if seen.Acknowledged && len(r.calls) == 1 && request.Do != adapter.Recover && request.Do != adapter.Create {
 		r.acknowledged = true

@@ -73,6 +73,7 @@ type run struct {
 
 	// Only the driver's disk tells these.
 	stepCalls      [][]inject.CallID // the most calls of a request in each step
+	stepSizes      map[int][]int     // the bytes that each of them has written
 	restartCalls   []inject.CallID   // the calls of the recovery from the fault
 	readCache      bool              // a recovery could read data that was in the page cache only
 	recoveryUndone bool              // a power loss in a recovery has dropped some of its changes
@@ -87,6 +88,7 @@ type run struct {
 func (c *caseRunner) run(ctx context.Context, p Plan, explained []Finding) (*run, error) {
 	c.runs++
 	r := &run{caseRunner: c, ctx: ctx, plan: p, explained: explained, journal: []adapter.Op{}, stepCalls: make([][]inject.CallID, len(c.Steps))}
+	r.stepSizes = map[int][]int{}
 	r.log = c.variant.wrap(c.injector)
 	setup := inject.Setup{Padding: p.Padding(), Surveys: p.surveys, Repair: p.Repair}
 	r.studies = !p.Armed && p.Step == 0 && p.Fault == ProcessCrash

@@ -27,7 +27,7 @@ const maxUndecided = 3
 
 // A schedule orders the runs of all cases, so that the most different faults come first.
 //
-// It works in rounds. The first runs each case without faults at calls, which yields its targets. Each later one takes
+// It works in rounds. The first ones run each case without faults at calls, which yields its targets. Each later one takes
 // the first target of each class that has had none, and the last takes the rest. The targets of a round are chosen before
 // it begins, and those of one case run in order, so the result does not depend on the number of adapters.
 type schedule struct {
@@ -42,6 +42,8 @@ type schedule struct {
 	// fewSegments is the log with three segments, and segmentLogs holds that of each case on segments, by its number.
 	fewSegments *fill.Segments
 	segmentLogs [segmentCases + 1]*fill.Segments
+	// onSmallSegments holds the runners of planSmallSegments.
+	onSmallSegments []*caseRunner
 	// classesCovered is set once every class has had its faults, and finished once no target is left.
 	classesCovered, finished bool
 
@@ -50,11 +52,7 @@ type schedule struct {
 	failed    atomic.Bool // a new failure has ended the run; see Options.FailFast
 }
 
-var (
-	errStopped = errors.New("a failure or undecided cases have ended the runs")
-	// errOutdated ends a round whose targets were listed before the log showed its threads, and lack their calls.
-	errOutdated = errors.New("the log has turned out to be concurrent")
-)
+var errStopped = errors.New("a failure or undecided cases have ended the runs")
 
 // An Observer gets copies of the failures that are not waived, the plainest first, as soon as a round has found them. It
 // may repeat their runs until it returns. Several goroutines call it.
@@ -109,13 +107,22 @@ func (s *schedule) run(ctx context.Context) error {
 func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 	s.classesCovered = false
 	runners := s.runners(Variant{posix: posix})
+	if err := s.planTargets(ctx, runners); err != nil {
+		return err
+	}
+	// Many bugs of segments need no fault, and small segments cost less than one level of the other cases.
+	examined := posix || s.examine(ctx, fill.ExamineSmall)
+	if examined && !posix {
+		if err := s.planSmallSegments(ctx); err != nil {
+			return err
+		}
+	}
 	covered, err := s.coverClasses(ctx, runners)
 	if err != nil {
 		return err
 	}
-	if dir, onDisk := s.workers[0].source.(*inject.Directory); onDisk && s.undecided.Load() == 0 && !posix {
-		s.newProgress("filling a segment", 1).step()
-		s.Examination = fill.Examine(ctx, dir, s.cases[0].Suite, cmp.Or(s.options.SegmentLimit, fill.DefaultSegmentLimit))
+	if !examined {
+		s.examine(ctx, fill.Examine)
 	}
 	filled := s.filledRunners(runners, covered)
 	earlier := maps.Clone(covered[byNeighbours])
@@ -150,6 +157,17 @@ func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 	return nil
 }
 
+// examine lets a function of package fill examine a log on the driver's disk. It reports whether that has left no question.
+func (s *schedule) examine(ctx context.Context, how func(context.Context, *inject.Directory, string, int) fill.Examination) bool {
+	dir, onDisk := s.workers[0].source.(*inject.Directory)
+	if !onDisk || s.undecided.Load() > 0 {
+		return false
+	}
+	s.newProgress("filling a segment", 1).step()
+	s.Examination = how(ctx, dir, s.cases[0].Suite, cmp.Or(s.options.SegmentLimit, fill.DefaultSegmentLimit))
+	return !s.NeedsLarger
+}
+
 // runners returns a runner for each case that the adapter supports.
 func (s *schedule) runners(v Variant) (runners []*caseRunner) {
 	for i, c := range s.cases {
@@ -160,58 +178,68 @@ func (s *schedule) runners(v Variant) (runners []*caseRunner) {
 	return runners
 }
 
-// coverClasses gives each class of the runners its faults, and returns those classes. The runners have one variant.
-func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
-	covered, err := s.coverClassesOnce(ctx, runners)
-	if err == errOutdated { // that happens only once
-		return s.coverClassesOnce(ctx, runners)
+// planTargets lists the targets of the runners that need it. They have one variant. If the log shows its threads only
+// later, one more run of each case adds their calls, and the faults so far are not repeated.
+func (s *schedule) planTargets(ctx context.Context, runners []*caseRunner) error {
+	for {
+		concurrent := s.workers[0].source.Concurrent()
+		left := slices.DeleteFunc(slices.Clone(runners), func(c *caseRunner) bool { return !c.needsPlan(concurrent) })
+		if len(left) == 0 {
+			return nil
+		}
+		round := "without faults at calls"
+		if left[0].taken != nil {
+			round = "adding the calls of threads"
+		}
+		progress := s.newProgress(left[0].variant.where()+round, len(left))
+		err := s.eachCase(ctx, left, func(ctx context.Context, c *caseRunner) error {
+			defer progress.step()
+			return c.planTargets(ctx)
+		})
+		if err != nil {
+			return err
+		}
 	}
-	return covered, err
 }
 
-func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
+// coverClasses gives each class of the runners its faults, and returns those classes. The runners have one variant.
+func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
 	covered := newCoveredClasses()
 	if len(runners) == 0 {
 		return covered, nil
 	}
-	levels, where := runners[0].variant.levels(), ""
-	if runners[0].variant.Filling != nil {
-		where = "on a filled segment, "
-	} else if runners[0].variant.segments != nil {
-		where = "on several segments, "
+	variant := runners[0].variant
+	levels := variant.levels()
+	if s.options.Smoke && !s.options.EveryClass {
+		levels = min(levels, byNext+1)
 	}
-	concurrent := s.workers[0].source.Concurrent()
-	current := func(err error) error {
-		if err == nil && s.workers[0].source.Concurrent() != concurrent {
-			return errOutdated
+	for level := 0; level < levels; {
+		if err := s.planTargets(ctx, runners); err != nil {
+			return covered, err
 		}
-		return err
-	}
-	progress := s.newProgress(where+"without faults at calls", len(runners))
-	err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
-		defer progress.step()
-		return current(c.planTargets(ctx))
-	})
-	for level := 0; level < levels && err == nil; {
 		chosen, count := chooseTargets(runners, covered, level)
 		if count == 0 { // a round can add the targets of recoveries, so a level may take two
 			level++
 			continue
 		}
-		progress := s.newProgress(fmt.Sprintf("%snew kinds of call, level %d of %d", where, level+1, levels), count)
-		err = s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
-			c.defers = true
+		progress := s.newProgress(fmt.Sprintf("%snew kinds of call, level %d of %d", variant.where(), level+1, levels), count)
+		err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+			c.defers, c.classesFixed = true, true
+			c.beyondSmoke = c.beyondSmoke || level > byNext
 			defer c.freeDisks()
 			for _, t := range chosen[c] {
-				if err := current(s.runTarget(ctx, c, t)); err != nil {
+				if err := s.runTarget(ctx, c, t); err != nil {
 					return err
 				}
 				progress.step()
 			}
 			return nil
 		})
+		if err != nil {
+			return covered, err
+		}
 	}
-	return covered, err
+	return covered, nil
 }
 
 // chooseTargets takes the first target of each class that is not covered from the pending ones.
@@ -238,14 +266,18 @@ func (s *schedule) runRest(ctx context.Context, runners []*caseRunner) error {
 	return s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
 		defer progress.step()
 		c.defers, c.beyondSmoke = false, true
-		for len(c.pending) > 0 {
+		for {
+			if c.needsPlan(c.injector.Concurrent()) {
+				if err := c.planTargets(ctx); err != nil {
+					return err
+				}
+			}
+			if len(c.pending) == 0 {
+				break
+			}
 			t := c.pending[0]
 			c.pending = c.pending[1:]
-			err := s.runTarget(ctx, c, t)
-			if err == nil && c.injector.Concurrent() != c.plannedConcurrent {
-				err = c.planTargets(ctx)
-			}
-			if err != nil {
+			if err := s.runTarget(ctx, c, t); err != nil {
 				return err
 			}
 		}
@@ -293,11 +325,10 @@ func (s *schedule) stopped() error {
 func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work func(context.Context, *caseRunner) error) error {
 	s.round++
 	var next atomic.Int64
-	var outdated atomic.Bool
 	group, ctx := errgroup.WithContext(ctx)
 	for _, x := range s.workers {
 		group.Go(func() error {
-			for i := next.Add(1) - 1; int(i) < len(runners) && s.stopped() == nil && !outdated.Load(); i = next.Add(1) - 1 {
+			for i := next.Add(1) - 1; int(i) < len(runners) && s.stopped() == nil; i = next.Add(1) - 1 {
 				c := runners[i]
 				if c.undecided != "" {
 					continue
@@ -309,8 +340,6 @@ func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work fun
 				case client.LeavesUndecided(err):
 					s.undecided.Add(1)
 					c.undecided, c.pending = err.Error(), nil
-				case err == errOutdated:
-					outdated.Store(true)
 				case err != nil && err != errStopped:
 					return fmt.Errorf("%s: %w", c.Name, err)
 				}
@@ -318,9 +347,5 @@ func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work fun
 			return nil
 		})
 	}
-	err := cmp.Or(group.Wait(), s.stopped())
-	if err == nil && outdated.Load() {
-		return errOutdated
-	}
-	return err
+	return cmp.Or(group.Wait(), s.stopped())
 }

@@ -74,8 +74,12 @@ type caseRunner struct {
 	controls map[string]*run // the runs without a fault
 	recovered
 
-	pending           []target
-	plannedConcurrent bool // the log had shown its threads when the targets were listed
+	pending []target
+	// taken holds the targets that have left pending. It is nil until the targets have been listed.
+	taken map[targetKey]bool
+	// plannedConcurrent is set if the log had shown its threads when they were listed, and numbersCalls if it had before
+	// the first class was covered. classesFixed is set from then on.
+	plannedConcurrent, numbersCalls, classesFixed bool
 	// beyondSmoke is set during the runs that a smoke run leaves out.
 	beyondSmoke bool
 	// defers is set while the faults in a recovery become pending targets, instead of following their first fault.
@@ -145,6 +149,7 @@ func (c *caseRunner) checkEvidence(ctx context.Context, harshest *run) error {
 // inject makes the runs of a target.
 func (c *caseRunner) inject(ctx context.Context, t target) error {
 	p := t.plan
+	c.taken[t.key()] = true
 	control, err := c.control(ctx, p)
 	switch {
 	case err != nil:
@@ -189,8 +194,11 @@ func (c *caseRunner) tearLongMessage(ctx context.Context, p Plan, short *run) er
 	if control.failedBy(p.Step) {
 		return nil
 	}
-	calls := control.stepCalls[p.Step]
+	calls, first := control.stepCalls[p.Step], control.firstLongerCall(short, p.Step)
 	for call, id := range calls {
+		if call < first {
+			continue // the disk is still that of the short message
+		}
 		if id.Kind == powerfs.Write && p.Fault.Power {
 			continue // the next fsync, or the reply, follows the same writes
 		}
@@ -200,6 +208,18 @@ func (c *caseRunner) tearLongMessage(ctx context.Context, p Plan, short *run) er
 		}
 	}
 	return c.injectAtPlace(ctx, p.MovedAfterReply(), control)
+}
+
+// firstLongerCall returns the first call of a step that differs from that of a run with a short message, or that
+// may hold a long message at the same size. It returns 0 if it cannot tell.
+func (r *run) firstLongerCall(short *run, step int) int {
+	sizes, shortSizes := r.stepSizes[step], short.stepSizes[step]
+	for call := range min(len(sizes), len(shortSizes)) {
+		if sizes[call] != shortSizes[call] || sizes[call] >= powerfs.PageSize || r.stepCalls[step][call] != short.stepCalls[step][call] {
+			return call
+		}
+	}
+	return 0
 }
 
 // injectAtPlace gives the plan's fault to its call, or to the reply.

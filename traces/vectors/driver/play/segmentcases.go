@@ -49,45 +49,35 @@ func (s *schedule) indexOfSegmentCase(number int) int {
 	return slices.IndexFunc(s.cases, func(c Case) bool { return c.segments == number })
 }
 
+// onThreeSegments lists the cases that share one log.
+var onThreeSegments = []int{intoTheFirst, acrossTwo, toTheBoundary}
+
+// planSmallSegments makes the first runs of the cases on three segments, unless their views are costly.
+func (s *schedule) planSmallSegments(ctx context.Context) error {
+	runners := s.segmentRunners(ctx, false, onThreeSegments)
+	if len(runners) == 0 || runners[0].variant.costly {
+		return nil
+	}
+	s.onSmallSegments = runners
+	return s.planTargets(ctx, runners)
+}
+
 // coverSegments gives each class of these cases its faults, and returns their runners. Each leaves out the classes
 // that those with fewer segments have covered, and costly ones also those of earlier runs.
 func (s *schedule) coverSegments(ctx context.Context, posix bool, earlier map[string]bool) (all []*caseRunner, _ error) {
-	if s.Failing != nil && s.indexOfSegmentCase(intoTheFirst) < 0 { // that failure counts, whichever cases were chosen
-		c := segmentCase(s.cases[0].Suite, intoTheFirst)
-		s.cases, s.results = append(slices.Clip(s.cases), c), append(s.results, newCaseResult(c, s.declared))
-	}
 	onFewer := map[string]bool{}
 	// The log of the last case depends on what the others have unlinked.
-	for _, numbers := range [][]int{{intoTheFirst, acrossTwo, toTheBoundary}, {acrossMany}, {acrossMore}} {
-		var runners []*caseRunner
-		for _, number := range numbers {
-			i := s.indexOfSegmentCase(number)
-			if i < 0 || s.stopped() != nil {
-				continue
+	for _, numbers := range [][]int{onThreeSegments, {acrossMany}, {acrossMore}} {
+		runners := s.onSmallSegments
+		s.onSmallSegments = nil
+		if runners == nil {
+			runners = s.segmentRunners(ctx, posix, numbers)
+		}
+		for _, c := range runners {
+			maps.Copy(c.unfilledClasses, onFewer)
+			if c.variant.costly {
+				maps.Copy(c.unfilledClasses, earlier)
 			}
-			if !posix {
-				s.segmentLogs[number] = s.logOfSegmentCase(ctx, number)
-			}
-			log := s.segmentLogs[number]
-			s.results[i].inapplicable = log == nil
-			if log == nil {
-				continue
-			}
-			s.results[i].rolled = len(log.Rolls) > 0
-			v := Variant{posix: posix, segments: log, costly: log.BytesFrom(0) > costlyViewBytes}
-			if !posix {
-				faults := vectors.Int(1)
-				if number > acrossTwo && v.costly && s.mostUnlinked() >= minUnlinked { // cheaper runs have had them
-					faults = 0
-				}
-				s.cases[i].Case = &vectors.Case{Suite: s.cases[i].Suite, Steps: segmentSteps(s.cases[i], log, faults)}
-			}
-			runner := newCaseRunner(s.cases[i], s.results[i], v, s.declared, s.options)
-			runner.unfilledClasses = maps.Clone(onFewer)
-			if v.costly {
-				maps.Copy(runner.unfilledClasses, earlier)
-			}
-			runners = append(runners, runner)
 		}
 		covered, err := s.coverClasses(ctx, runners)
 		if err != nil {
@@ -97,6 +87,41 @@ func (s *schedule) coverSegments(ctx context.Context, posix bool, earlier map[st
 		all = append(all, runners...)
 	}
 	return all, nil
+}
+
+// segmentRunners returns a runner for each of the numbered cases that is chosen, and that applies to the log.
+func (s *schedule) segmentRunners(ctx context.Context, posix bool, numbers []int) (runners []*caseRunner) {
+	if s.Failing != nil && s.indexOfSegmentCase(intoTheFirst) < 0 { // that failure counts, whichever cases were chosen
+		c := segmentCase(s.cases[0].Suite, intoTheFirst)
+		s.cases, s.results = append(slices.Clip(s.cases), c), append(s.results, newCaseResult(c, s.declared))
+	}
+	for _, number := range numbers {
+		i := s.indexOfSegmentCase(number)
+		if i < 0 || s.stopped() != nil {
+			continue
+		}
+		if !posix {
+			s.segmentLogs[number] = s.logOfSegmentCase(ctx, number)
+		}
+		log := s.segmentLogs[number]
+		s.results[i].inapplicable = log == nil
+		if log == nil {
+			continue
+		}
+		s.results[i].rolled = len(log.Rolls) > 0
+		v := Variant{posix: posix, segments: log, costly: log.BytesFrom(0) > costlyViewBytes}
+		if !posix {
+			faults := vectors.Int(1)
+			if number > acrossTwo && v.costly && s.mostUnlinked() >= minUnlinked { // cheaper runs have had them
+				faults = 0
+			}
+			s.cases[i].Case = &vectors.Case{Suite: s.cases[i].Suite, Steps: segmentSteps(s.cases[i], log, faults)}
+		}
+		runner := newCaseRunner(s.cases[i], s.results[i], v, s.declared, s.options)
+		runner.unfilledClasses = map[string]bool{}
+		runners = append(runners, runner)
+	}
+	return runners
 }
 
 // logOfSegmentCase fills the log on which a case begins. It returns nil if the case would add nothing.

@@ -2,6 +2,7 @@ package play
 
 import (
 	"context"
+	"slices"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -24,15 +25,44 @@ type callKey struct {
 	step, call int
 }
 
-// planTargets runs the case without faults at calls, and lists its targets.
+// A targetKey identifies a target without a second fault, even if its step has since shown further calls.
+type targetKey struct {
+	step        int
+	fault       *Fault
+	armed, long bool
+	id          inject.CallID
+	call        int // set unless id is
+}
+
+func (t target) key() targetKey {
+	p := t.plan
+	key := targetKey{step: p.Step, fault: p.Fault, armed: p.Armed, long: p.Long != "", id: p.targets[0]}
+	if key.id == (inject.CallID{}) {
+		key.call = p.Call
+	}
+	return key
+}
+
+// needsPlan reports whether the targets are not listed yet, or may lack the calls of threads that the log has shown since.
+func (c *caseRunner) needsPlan(concurrent bool) bool {
+	return c.undecided == "" && (c.taken == nil || c.plannedConcurrent != concurrent)
+}
+
+// planTargets runs the case without faults at calls, and lists those of its targets that have not had their runs.
 func (c *caseRunner) planTargets(ctx context.Context) error {
-	c.controls, c.recovered, c.pending = map[string]*run{}, newRecovered(), nil
-	c.begun, c.plannedConcurrent = true, c.injector.Concurrent()
+	if c.taken == nil {
+		c.taken, c.recovered = map[targetKey]bool{}, newRecovered()
+	}
+	c.controls, c.begun, c.plannedConcurrent = map[string]*run{}, true, c.injector.Concurrent()
+	if !c.classesFixed {
+		c.numbersCalls = c.plannedConcurrent
+	}
+	c.freeDisks()
 	crashes, err := c.control(ctx, Plan{Fault: ProcessCrash})
 	if err != nil {
 		return err
 	}
-	c.pending = []target{{plan: Plan{Fault: PowerLoss}, classes: c.classesOfCase()}}
+	all := []target{{plan: Plan{Fault: PowerLoss}, classes: c.classesOfCase()}}
 	for step := range c.Steps {
 		if step == 0 && c.variant.filled() || c.unfilled != nil && c.unfilled.makesSameCalls(step, crashes.stepCalls[step]) {
 			continue
@@ -41,8 +71,10 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.pending = append(c.pending, targets...)
+		all = append(all, targets...)
 	}
+	inRecoveries := slices.DeleteFunc(c.pending, func(t target) bool { return t.plan.Second == nil })
+	c.pending = append(slices.DeleteFunc(all, func(t target) bool { return c.taken[t.key()] }), inRecoveries...)
 	return nil
 }
 

@@ -63,10 +63,21 @@ func (v Variant) conditions() string {
 	return fmt.Sprintf(", on a segment filled with %d messages (%s), after which the offsets count from 0", messages, humanize.IBytes(uint64(bytes)))
 }
 
-// levels returns the number of levels that a smoke run covers. A run on a filling is costly, and has a fixed context.
+// where begins the name of a round.
+func (v Variant) where() string {
+	switch {
+	case v.Filling != nil:
+		return "on a filled segment, "
+	case v.segments != nil:
+		return "on several segments, "
+	}
+	return ""
+}
+
+// levels returns the number of levels whose classes get their faults first. A run on a filling is costly, and has a fixed context.
 func (v Variant) levels() int {
 	if v.filled() {
-		return byContext
+		return byNext
 	}
 	return levels
 }
