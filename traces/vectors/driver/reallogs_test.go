@@ -242,7 +242,7 @@ func TestEtcdWAL(t *testing.T) {
 
 func TestPebble(t *testing.T) {
 	pebble := realLog{
-		sample: []int{9},
+		sample: []int{2, 9},
 		stride: 128,
 		// A start writes a new manifest, and only a flush and a compaction free space. A failed flush is retried without end.
 		whenFull:      []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},

@@ -168,8 +168,13 @@ func TestInexactDeletionMustBeInTheDirectory(t *testing.T) {
 func TestDurabilityIsHeldOnlyAfterFaultsInItsOp(t *testing.T) {
 	// Only the recovery of this case has faults.
 	report := runRecordLog(t, "013", "", waiving())
-	require.Equal(t, play.NotTested, status(report, vectors.DurableAppends))
-	require.Equal(t, play.NotTested, status(report, vectors.DurableRemoval))
+	for _, g := range []vectors.Guarantee{vectors.DurableAppends, vectors.DurableRemoval, vectors.AtomicAppend, vectors.AtomicRemoval} {
+		require.Equal(t, play.NotTested, status(report, g), g)
+	}
+
+	// Only a power loss can take back what the log has served.
+	require.Equal(t, play.Held, status(runRecordLog(t, "002", "", waiving()), vectors.DurableReads))
+	require.Equal(t, play.NotTested, status(runRecordLog(t, "002", "kills-only", waiving()), vectors.DurableReads))
 
 	// An op of this log makes no call, unless one of its thread falls there.
 	for _, switches := range []string{"kills-only maps never-syncs", "kills-only maps never-syncs prepares-in-thread"} {

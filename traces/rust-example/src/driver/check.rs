@@ -82,7 +82,9 @@ impl<P: Partition> Run<'_, P> {
         }
         let recovers = self.context.case.steps[self.step].action == Action::Recover;
         if recovers && self.unacknowledged.is_some() && self.has(Feature::DurableAppends) {
-            self.result.tested.insert(DURABLE_READS.into());
+            if self.has(Feature::PowerLoss) {
+                self.result.tested.insert(DURABLE_READS.into());
+            }
             let lacks_appends = !outcome.as_ref().is_ok_and(|outcome| has_appends(outcome));
             if let Some(completed) = self.with_unacknowledged(table, &view).filter(|_| lacks_appends) {
                 for guarantee in &completed.needs {

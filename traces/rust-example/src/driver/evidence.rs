@@ -18,25 +18,31 @@ pub struct Evidence {
     pub power_lost: bool,
     /// A deletion has raised the start.
     pub start_rose: bool,
-    /// A fault has fallen in a call of such an op.
+    /// A fault has fallen in a call of such a request. A batch is an append of several messages.
     fault_in_append: bool,
+    fault_in_batch: bool,
     fault_in_removal: bool,
+    fault_in_install: bool,
 }
 
 impl Evidence {
     pub fn note_fault_in(&mut self, step: &Step) {
+        self.fault_in_install |= step.action == Action::Install;
         if step.action == Action::Apply {
+            self.fault_in_batch |= step.ops()[0].messages.len() > 1;
             self.fault_in_append |= step.ops()[0].kind == "append";
             self.fault_in_removal |= step.ops()[0].removes();
         }
     }
 
-    /// Returns whether a guarantee can count as held. One about durability needs a fault in the calls that store its
-    /// data.
+    /// Returns whether a guarantee can count as held. One about durability or atomicity needs a fault in the calls
+    /// that store its data.
     pub fn supports(&self, guarantee: &str) -> bool {
         match guarantee {
             "durable-appends" | DURABLE_READS => self.fault_in_append,
             "durable-removal" => self.fault_in_removal,
+            "atomic-append" => self.fault_in_batch,
+            "atomic-removal" => self.fault_in_removal || self.fault_in_install,
             _ => true,
         }
     }

@@ -94,7 +94,7 @@ func (r *run) check(replica int, t judge.Table) (*vectors.Outcome, error) {
 		r.shown = v
 	}
 	if r.unacknowledged != nil && r.Steps[r.step].Action == vectors.Recover && r.declared.Has(adapter.DurableAppends) {
-		r.tested[vectors.DurableReads] = true
+		r.tested[vectors.DurableReads] = r.tested[vectors.DurableReads] || r.losesPower(r.plan, r.step-1)
 		if completed := r.withUnacknowledged(t, v); completed != nil && !hasAppends(outcome) {
 			r.noteNeeds(completed, t, v)
 			r.noteDetails(t, v)
@@ -113,6 +113,7 @@ func (r *run) check(replica int, t judge.Table) (*vectors.Outcome, error) {
 	if log := r.variant.segments; log != nil && r.step == 0 {
 		r.recoveredSegments = len(log.Rolls) + 1
 	}
+	r.noteFault()
 	r.noteNeeds(outcome, t, v)
 	r.noteDetails(t, v)
 	return outcome, r.checkReads(replica, v)

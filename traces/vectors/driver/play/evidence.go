@@ -18,8 +18,9 @@ type evidence struct {
 	powerLost bool
 	// startRose is set if a deletion has raised the start.
 	startRose bool
-	// faultInAppend and faultInRemoval are set if a fault has fallen in such an op, or right after its reply.
-	faultInAppend, faultInRemoval bool
+	// These are set if a fault has fallen in such a request, or right after its reply, and the log has then shown a view
+	// that the case lists. A batch is an append of several messages.
+	faultInAppend, faultInBatch, faultInRemoval, faultInInstall bool
 	// tearMasked is set if the log has failed on a tear with an assumption just as it does without one.
 	tearMasked bool
 	// rolled is set if an append to a log with messages has created a file, and freed if a removal has unlinked one.
@@ -37,21 +38,37 @@ type evidence struct {
 	afterCrash map[site][]string // the recoveries of each run with a process crash
 }
 
-// noteFaultIn counts a crash after the reply too, because fill.Examine shows that the op's effect is on the disk. It may not
-// show that for an inexact deletion.
-func (c *caseRunner) noteFaultIn(s vectors.Step, call int) {
-	if s.Action == vectors.Apply {
-		c.faultInAppend = c.faultInAppend || s.Ops[0].Kind == vectors.Append
-		c.faultInRemoval = c.faultInRemoval || s.Ops[0].Kind.Removes() && (call != inject.AfterReply || !c.inexact)
+// noteFault follows a view that the case lists. A fault after which the log never shows one, as because of a known
+// failure, has tested no further guarantee.
+//
+// A crash after the reply counts too, because fill.Examine shows that the op's effect is on the disk. It may not show that
+// for an inexact deletion.
+func (r *run) noteFault() {
+	if len(r.calls) == 0 || r.plan.Fault.AtCall == "" {
+		return
+	}
+	switch s := r.Steps[r.plan.Step]; {
+	case s.Action == vectors.Install:
+		r.faultInInstall = true
+	case s.Action != vectors.Apply:
+	case s.Ops[0].Kind == vectors.Append:
+		r.faultInAppend = true
+		r.faultInBatch = r.faultInBatch || len(s.Ops[0].Messages) > 1
+	case s.Ops[0].Kind.Removes():
+		r.faultInRemoval = r.faultInRemoval || r.plan.Call != inject.AfterReply || !r.inexact
 	}
 }
 
-// canHold reports whether a guarantee without a violation counts as held. One about durability needs a fault in the op
-// that stores its data.
+// canHold reports whether a guarantee without a violation counts as held. One about durability or atomicity needs a
+// fault in the request that stores its data.
 func canHold(g vectors.Guarantee, results []*caseResult) bool {
 	switch g {
 	case vectors.DurableAppends, vectors.DurableReads:
 		return some(results, func(c *caseResult) bool { return c.faultInAppend })
+	case vectors.AtomicAppend:
+		return some(results, func(c *caseResult) bool { return c.faultInBatch })
+	case vectors.AtomicRemoval:
+		return some(results, func(c *caseResult) bool { return c.faultInRemoval || c.faultInInstall })
 	case vectors.DurableRemoval:
 		return some(results, func(c *caseResult) bool { return c.faultInRemoval })
 	case vectors.TornWrites:

@@ -236,9 +236,6 @@ func (c *caseRunner) injectAtPlace(ctx context.Context, p Plan, control *run) er
 		if c.variant.hasCostlyViews() {
 			c.freeUnsharedDisks()
 		}
-		if reached {
-			c.noteFaultIn(c.Steps[p.Step], call)
-		}
 		return reached, err
 	})
 }
