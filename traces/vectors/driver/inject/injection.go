@@ -84,7 +84,7 @@ func (in *injection) spares(c powerfs.Call) bool {
 	}
 	late := in.replied()
 	if late || in.holding.Load() {
-		in.threads.concurrent.Store(true)
+		in.threads.noteBackgroundCall()
 	}
 
 	hits := false
@@ -109,7 +109,7 @@ func (in *injection) hold() {
 	defer in.holding.Store(false)
 	in.threads.awaitOthers(in.request, in.hit, &in.holding)
 	if in.replied() {
-		in.threads.concurrent.Store(true)
+		in.threads.noteBackgroundCall()
 		select {
 		case <-in.release:
 		case <-time.After(holdLimit):
@@ -198,6 +198,9 @@ func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	}
 
 	d.noticeStrayCalls(m)
+	if erring := q.Fault != nil && !in.crashes(); erring || q.Do == adapter.Open && q.Replica == client.Subject {
+		d.threads.erred.Store(erring)
+	}
 	d.threads.expectReply()
 	d.latest.FirstCall = m.disk.Calls() + 1
 	watch := m.disk.Watch(trap)
@@ -267,7 +270,28 @@ var randomPart = regexp.MustCompile(`(^|[^0-9a-f])([0-9a-f]{32}|[0-9a-f]{8}(-[0-
 var variablePart = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\btmp\w{6,8}\b|[0-9a-f]{8,}|[0-9]+`)
 
 // FilePattern replaces the parts of a path that differ between files with the same role, such as segments, with "<n>".
-func FilePattern(path string) string { return variablePart.ReplaceAllLiteralString(path, "<n>") }
+func FilePattern(path string) string {
+	patterns.Lock()
+	defer patterns.Unlock()
+	pattern, found := patterns.byPath[path]
+	if !found {
+		if len(patterns.byPath) == maxPatterns {
+			clear(patterns.byPath)
+		}
+		pattern = variablePart.ReplaceAllLiteralString(path, "<n>")
+		patterns.byPath[path] = pattern
+	}
+	return pattern
+}
+
+// maxPatterns bounds the paths in patterns, because a log may invent one in each op.
+const maxPatterns = 1 << 12
+
+// patterns holds the latest results of FilePattern, which each call of a log needs.
+var patterns = struct {
+	sync.Mutex
+	byPath map[string]string
+}{byPath: map[string]string{}}
 
 var directories = regexp.MustCompile(`/\S*/`)
 

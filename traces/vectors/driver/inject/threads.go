@@ -35,6 +35,9 @@ const (
 type threads struct {
 	process    *client.Process // nil for an adapter in this process, whose threads are not visible
 	concurrent *atomic.Bool    // see Traits
+	// erred is set from a request with an I/O error to the next start. A log may retry a failed call in a thread that
+	// otherwise works only within requests. The driver therefore always waits then, and such a call says nothing about other runs.
+	erred atomic.Bool
 	// searching is set during the runs that wait after a request, to find such a call.
 	searching bool
 	// filled is set during the runs on a filling, in which a thread may roll the segment.
@@ -70,9 +73,16 @@ func (t *threads) expectReply() {
 
 func (t *threads) replyWritten() bool { return t.process != nil && t.process.ReplyWritten() }
 
+// noteBackgroundCall takes note of a call that overlaps another, or follows the reply.
+func (t *threads) noteBackgroundCall() {
+	if !t.erred.Load() {
+		t.concurrent.Store(true)
+	}
+}
+
 // awaitBackground lets the log's threads finish the work of a request that it has answered.
 func (t *threads) awaitBackground(in *injection) {
-	if !t.concurrent.Load() && !t.searchesAfter(in) {
+	if !t.concurrent.Load() && !t.erred.Load() && !t.searchesAfter(in) {
 		if !t.suspected || t.suspectedWaits == maxSuspectedWaits {
 			return
 		}

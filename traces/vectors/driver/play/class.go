@@ -90,13 +90,13 @@ func (c *caseRunner) hasMessages(step int) bool {
 }
 
 // neighbourhood describes a call and those around it. The neighbours of a concurrent call vary, so its number among
-// the calls of its kind and file takes their place.
+// the calls of its kind and file takes their place, unless classes have been covered before the log has shown its threads.
 func (c *caseRunner) neighbourhood(calls []inject.CallID, call int) string {
 	const distinct = 3
 	switch {
 	case call < 0:
 		return callText(calls, call) + callSet(calls)
-	case c.numbersCalls:
+	case c.plannedConcurrent && !c.rerunner.schedule.keepsNeighbours:
 		return fmt.Sprint(callText(calls, call), min(calls[call].Nth, distinct))
 	}
 	text := ""

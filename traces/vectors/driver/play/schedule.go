@@ -3,7 +3,8 @@
 // Read the files in this order: faults.go defines the faults, target.go lists where they fall in a case, schedule.go
 // orders those of all cases, search.go makes their runs, run.go follows one run, check.go has its replies and views
 // judged, and outcome.go sums up the results. fillcases.go chooses the cases that also run on a filling,
-// segmentcases.go adds those on several segments, and fulldisk.go those on a full disk.
+// segmentcases.go adds those on several segments, and fulldisk.go those on a full disk. known.go compares failures with
+// the user's list.
 package play
 
 import (
@@ -44,6 +45,8 @@ type schedule struct {
 	segmentLogs [segmentCases + 1]*fill.Segments
 	// onSmallSegments holds the runners of planSmallSegments.
 	onSmallSegments []*caseRunner
+	// keepsNeighbours is set once classes have been covered that name the neighbours of a call. See neighbourhood.
+	keepsNeighbours bool
 	// classesCovered is set once every class has had its faults, and finished once no target is left.
 	classesCovered, finished bool
 
@@ -222,9 +225,10 @@ func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (cov
 			level++
 			continue
 		}
+		s.keepsNeighbours = s.keepsNeighbours || !s.workers[0].source.Concurrent()
 		progress := s.newProgress(fmt.Sprintf("%snew kinds of call, level %d of %d", variant.where(), level+1, levels), count)
 		err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
-			c.defers, c.classesFixed = true, true
+			c.defers = true
 			c.beyondSmoke = c.beyondSmoke || level > byNext
 			defer c.freeDisks()
 			for _, t := range chosen[c] {

@@ -77,9 +77,8 @@ type caseRunner struct {
 	pending []target
 	// taken holds the targets that have left pending. It is nil until the targets have been listed.
 	taken map[targetKey]bool
-	// plannedConcurrent is set if the log had shown its threads when they were listed, and numbersCalls if it had before
-	// the first class was covered. classesFixed is set from then on.
-	plannedConcurrent, numbersCalls, classesFixed bool
+	// plannedConcurrent is set if the log had shown its threads when they were listed.
+	plannedConcurrent bool
 	// beyondSmoke is set during the runs that a smoke run leaves out.
 	beyondSmoke bool
 	// defers is set while the faults in a recovery become pending targets, instead of following their first fault.

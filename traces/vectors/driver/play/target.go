@@ -54,9 +54,6 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 		c.taken, c.recovered = map[targetKey]bool{}, newRecovered()
 	}
 	c.controls, c.begun, c.plannedConcurrent = map[string]*run{}, true, c.injector.Concurrent()
-	if !c.classesFixed {
-		c.numbersCalls = c.plannedConcurrent
-	}
 	c.freeDisks()
 	crashes, err := c.control(ctx, Plan{Fault: ProcessCrash})
 	if err != nil {
