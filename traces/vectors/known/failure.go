@@ -80,6 +80,8 @@ func (line Failure) hasSymptomOf(f Failure) bool {
 	return line.Guarantee == f.Guarantee && line.Symptom == f.Symptom
 }
 
+func (line Failure) hasFaultsOf(f Failure) bool { return line.faultText() == f.faultText() }
+
 func (line Failure) coversDetail(detail string) bool {
 	return detail == "" || detail == line.Detail || detail == milder[line.Detail]
 }

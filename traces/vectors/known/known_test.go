@@ -91,6 +91,8 @@ func TestListKeepsTheLinesThatNoOtherCovers(t *testing.T) {
 	}
 	require.Equal(t, header+"\n"+kill+"\n"+power+"\n", written(t, l))
 	require.Equal(t, []Line{line(t, power)}, l.NotSeen([]Failure{line(t, kill).Failure}))
+	require.Equal(t, []Line{line(t, kill)}, l.NotSeen([]Failure{line(t, power).Failure}))
+	require.Len(t, l.NotSeen([]Failure{line(t, second).Failure}), 2)
 }
 
 func TestErrorOfALogStaysInItsField(t *testing.T) {

@@ -98,14 +98,15 @@ func (l List) WithSymptomOf(f Failure) []Line {
 	return slices.DeleteFunc(slices.Clone(l.Lines), func(line Line) bool { return !line.hasSymptomOf(f) })
 }
 
-// NotSeen returns those of the Lines that cover none of the failures.
+// NotSeen returns those of the Lines that no failure shows with the line's own faults. Such a line may still cover a
+// failure that needs more, such as what remains of a bug after a partial fix.
 func (l List) NotSeen(failures []Failure) []Line {
 	left, done := slices.Clone(l.Lines), map[Failure]bool{}
 	for _, f := range failures {
 		if !done[f] {
 			done[f] = true
 			normalized := f.normalized()
-			left = slices.DeleteFunc(left, func(line Line) bool { return line.covers(normalized) })
+			left = slices.DeleteFunc(left, func(line Line) bool { return line.covers(normalized) && line.hasFaultsOf(normalized) })
 		}
 	}
 	return left

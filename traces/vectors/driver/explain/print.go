@@ -104,7 +104,7 @@ func (r *Report) notes() [][2]string {
 		add("blocked", "%s not injected, because the case fails by then without one", text.Plural(r.Blocked, "fault"))
 	}
 	if known := r.knownKinds(); r.Fixed > 0 {
-		add("known", "%s of failure occurred; %s of the list did not", text.Plural(known, "kind"), text.Plural(r.Fixed, "line"))
+		add("known", "%s of failure occurred; %s of the list did not, so write it again", text.Plural(known, "kind"), text.Plural(r.Fixed, "line"))
 	} else if known > 0 {
 		add("known", "%s of failure occurred", text.Plural(known, "kind"))
 	}

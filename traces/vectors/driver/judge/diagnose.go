@@ -15,7 +15,7 @@ func diagnose(v View, required, permitted []string) string {
 	case len(v.lacks(required)) > 0:
 		return MessageLost
 	}
-	return noAllowedState
+	return NoAllowedState
 }
 
 // lacks returns those of the required messages that the view does not have.
@@ -115,7 +115,7 @@ func (r Restart) Check(v View) (violations []Violation, lost []string) {
 	served := common(kept, v.Messages)
 	moved := len(served) > 0 && (v.offsetOf(served[0]) != r.Next.offsetOf(served[0]) || !slices.Equal(served, common(v.Messages, kept)) ||
 		v.offsetOf(served[len(served)-1]) != r.Next.offsetOf(served[len(served)-1]))
-	if symptom := diagnose(v, required, permitted); symptom != noAllowedState || moved || !v.IsContiguous() {
+	if symptom := diagnose(v, required, permitted); symptom != NoAllowedState || moved || !v.IsContiguous() {
 		add(vectors.Messages, symptom)
 	}
 	if len(v.lacks(common(Without(kept, required), r.Acknowledged))) > 0 {

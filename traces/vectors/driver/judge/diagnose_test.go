@@ -22,7 +22,7 @@ func TestBoundsNameTheHarm(t *testing.T) {
 		"a gap":                     {1, 5, "b b e", MessageLost},
 		"a removed message":         {0, 4, "a b c b", MessageForbidden},
 		"a changed message":         {2, 4, "c x", MessageForbidden},
-		"messages in another order": {2, 4, "b c", noAllowedState},
+		"messages in another order": {2, 4, "b c", NoAllowedState},
 		"a start beyond the end":    {9, 4, "", MessageLost},
 	} {
 		require.Equal(t, c.want, bounds.Check(View{Start: c.start, End: c.end, Messages: strings.Fields(c.messages)}), name)
@@ -42,7 +42,7 @@ func TestRestartKeepsWhatBothViewsHave(t *testing.T) {
 		"":                               {view(1, "b c"), view(1, "b c d")},
 		MessageLost:                      {view(2, "c")},
 		MessageForbidden:                 {view(1, "b c x")},
-		noAllowedState:                   {view(2, "b c"), view(1, "c b")},
+		NoAllowedState:                   {view(2, "b c"), view(1, "c b")},
 		Symptoms[vectors.DurableAppends]: {view(1, "b")},
 		Symptoms[vectors.DurableRemoval]: {view(0, "a b c")},
 	} {

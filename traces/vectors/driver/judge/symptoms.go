@@ -20,7 +20,7 @@ func (v *Violation) Error() string { return v.Symptom }
 const (
 	MessageLost       = "a message is lost"
 	MessageForbidden  = "a message is readable that must not be"
-	noAllowedState    = "the offsets and messages form no allowed state"
+	NoAllowedState    = "the offsets and messages form no allowed state"
 	WrongBookmark     = "the bookmark is wrong"
 	bookmarkBeyondEnd = "the bookmark is at or beyond the end"
 )

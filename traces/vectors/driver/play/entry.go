@@ -28,6 +28,15 @@ func entriesOf(f Failure) (entries []known.Failure) {
 			entries = append(entries, entry)
 		}
 	}
+	entry.Guarantee = string(vectors.Messages)
+	if f.Finding.Guarantee == vectors.DurableAppends { // only a checkpoint tells the two losses apart
+		entry.Symptom = judge.MessageLost
+		entries = append(entries, entry)
+	}
+	if f.Finding.severalNeeds { // such a view is far from every correct state, and a case lists it only by chance
+		entry.Symptom, entry.Detail = judge.NoAllowedState, ""
+		entries = append(entries, entry)
+	}
 	return entries
 }
 

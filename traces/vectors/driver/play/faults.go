@@ -11,7 +11,7 @@ import (
 
 // A Fault is one kind of failure that the driver injects into a step.
 type Fault struct {
-	name    string // in the list of known failures, and in JSON
+	name    string // in JSON, and in the lists of known failures of earlier releases
 	text    string
 	needs   []adapter.Feature
 	AtCall  adapter.FaultKind // empty if the fault does not fall at a call

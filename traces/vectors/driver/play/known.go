@@ -53,19 +53,20 @@ func (c *caseRunner) lookUpKnown(ctx context.Context, f Failure) listing {
 	return l
 }
 
-// entriesWithoutError describes the first run that fails like f with a crash in the place of its I/O error.
+// entriesWithoutError describes the run with a crash in the place of a failure's I/O error, if that fails in the same way.
+// The crash follows the reply if the log has ignored the error.
 func (c *caseRunner) entriesWithoutError(ctx context.Context, f Failure) []known.Failure {
 	c.rerunner.TurnTo(ctx, f)
-	for _, p := range f.CrashesForError() {
-		r := c.rerunner.RunOnce(p)
-		if r == nil {
-			continue
-		}
-		if i := slices.IndexFunc(r.Findings, f.Finding.SameAs); i >= 0 && r.Findings[i].detail == f.Finding.detail {
-			return entriesOf(r.Failure(r.Findings[i]))
-		}
+	plans := f.CrashesForError()
+	r := c.rerunner.RunOnce(plans[len(plans)-1])
+	if r == nil {
+		return nil
 	}
-	return nil
+	i := slices.IndexFunc(r.Findings, f.Finding.SameAs)
+	if i < 0 || r.Findings[i].detail != f.Finding.detail {
+		return nil
+	}
+	return entriesOf(r.Failure(r.Findings[i]))
 }
 
 // CrashesForError returns the plans that have a crash in the place of the failure's I/O error: at its call, and after the

@@ -14,7 +14,7 @@ import (
 
 // This file fills the logs for the cases on several segments, and says what those have reached. segmentsteps.go has their steps.
 
-// The numbers of these cases are part of their names, which lists of known failures contain.
+// The numbers of these cases are part of their names, which stored commands and lists contain.
 const (
 	// intoTheFirst deletes into the middle of the first segment, and then of the second.
 	intoTheFirst = iota + 1
