@@ -26,6 +26,9 @@ import (
 // maxUndecided is the number of cases that end without a verdict, as after a timeout, after which no further run begins.
 const maxUndecided = 3
 
+// firstCases is the number of cases that run before a segment is filled. They show most threads that the filling must wait for.
+const firstCases = 12
+
 // A schedule orders the runs of all cases, so that the most different faults come first.
 //
 // It works in rounds. The first ones run each case without faults at calls, which yields its targets. Each later one takes
@@ -110,10 +113,10 @@ func (s *schedule) run(ctx context.Context) error {
 func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 	s.classesCovered = false
 	runners := s.runners(Variant{posix: posix})
-	if err := s.planTargets(ctx, runners); err != nil {
+	if err := s.planTargets(ctx, runners[:min(len(runners), firstCases)]); err != nil {
 		return err
 	}
-	// Many bugs of segments need no fault, and small segments cost less than one level of the other cases.
+	// Many bugs of segments need no fault, and small segments cost less than the first runs of the other cases.
 	examined := posix || s.examine(ctx, fill.ExamineSmall)
 	if examined && !posix {
 		if err := s.planSmallSegments(ctx); err != nil {
@@ -191,7 +194,7 @@ func (s *schedule) planTargets(ctx context.Context, runners []*caseRunner) error
 			return nil
 		}
 		round := "without faults at calls"
-		if left[0].taken != nil {
+		if !slices.ContainsFunc(left, func(c *caseRunner) bool { return c.taken == nil }) {
 			round = "adding the calls of threads"
 		}
 		progress := s.newProgress(left[0].variant.where()+round, len(left))
