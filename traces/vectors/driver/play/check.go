@@ -147,7 +147,7 @@ func (r *run) noteNeeds(o *vectors.Outcome, t judge.Table, v judge.View) {
 	}
 	for i := noted; i < len(r.findings); i++ {
 		f := &r.findings[i]
-		f.title, f.severalNeeds = judge.Harm(v, o.Needs), true
+		f.title, f.needs = judge.Harm(v, o.Needs), o.Needs
 		f.secondary = slices.Contains(o.Needs, vectors.DurableAppends) && f.Guarantee != vectors.DurableAppends
 	}
 }

@@ -28,16 +28,36 @@ func entriesOf(f Failure) (entries []known.Failure) {
 			entries = append(entries, entry)
 		}
 	}
-	entry.Guarantee = string(vectors.Messages)
-	if f.Finding.Guarantee == vectors.DurableAppends { // only a checkpoint tells the two losses apart
-		entry.Symptom = judge.MessageLost
-		entries = append(entries, entry)
-	}
-	if f.Finding.severalNeeds { // such a view is far from every correct state, and a case lists it only by chance
-		entry.Symptom, entry.Detail = judge.NoAllowedState, ""
+	for _, harm := range f.Finding.sameHarm() {
+		entry.Guarantee, entry.Symptom, entry.Detail = harm.Guarantee, harm.Symptom, harm.Detail
 		entries = append(entries, entry)
 	}
 	return entries
+}
+
+// sameHarm returns the other names that the finding's harm gets in other cases, without their faults.
+func (f Finding) sameHarm() (names []known.Failure) {
+	add := func(g vectors.Guarantee, symptom, detail string) {
+		names = append(names, known.Failure{Guarantee: string(g), Symptom: symptom, Detail: detail})
+	}
+	// The name of a loss depends on the case's checkpoints, and on the offsets that the log derives from what remains.
+	if f.detail != "" && (f.Guarantee == vectors.DurableAppends || f.Symptom == judge.NoAllowedState) {
+		add(vectors.DurableAppends, judge.Symptoms[vectors.DurableAppends], f.detail)
+		add(vectors.Messages, judge.MessageLost, f.detail)
+		add(vectors.Messages, judge.NoAllowedState, f.detail)
+	}
+	// A view with several needs is far from every correct state, and a case lists it only by chance.
+	if len(f.needs) > 0 {
+		add(vectors.Messages, judge.NoAllowedState, "")
+	}
+	// A loss may end within a batch, and a removal may be undone only in part.
+	if f.Guarantee == vectors.AtomicAppend && slices.Contains(f.needs, vectors.DurableAppends) {
+		add(vectors.DurableAppends, judge.Symptoms[vectors.DurableAppends], "")
+	}
+	if f.Guarantee == vectors.AtomicRemoval && slices.Contains(f.needs, vectors.DurableRemoval) {
+		add(vectors.DurableRemoval, judge.Symptoms[vectors.DurableRemoval], "")
+	}
+	return names
 }
 
 // withReopening returns the symptoms that cover the finding, its own first. A log that may stay closed may also fail only
@@ -131,7 +151,7 @@ func (r *run) noteDetails(t judge.Table, v judge.View) {
 	for i, f := range r.findings {
 		switch {
 		case f.exchanges != len(r.story), slices.Contains(r.options.Waive, f.Guarantee):
-		case f.Guarantee == vectors.DurableAppends, f.Symptom == judge.MessageLost:
+		case f.Guarantee == vectors.DurableAppends, f.Symptom == judge.MessageLost, f.Symptom == judge.NoAllowedState:
 			r.findings[i].detail = r.lossDetail(t.Lacking(v), v)
 		case f.Guarantee == vectors.DurableRemoval, f.Symptom == judge.MessageForbidden:
 			r.findings[i].detail = r.returnDetail(t, v)
@@ -143,8 +163,8 @@ func (r *run) noteDetails(t judge.Table, v judge.View) {
 type origin struct {
 	position int // among all messages
 	batch    int // the position of the first message of its append
-	// removal is the step that has removed it, or 0.
-	removal int
+	// step has appended it, and removal has removed it, unless that is 0.
+	step, removal int
 }
 
 // origins returns those of the messages up to the current step.
@@ -158,7 +178,7 @@ func (r *run) origins() map[string]origin {
 				if step == 0 { // many appends have filled the log
 					first = len(origins)
 				}
-				origins[m] = origin{position: len(origins), batch: first}
+				origins[m] = origin{position: len(origins), batch: first, step: step}
 			}
 			present = append(present, o.Messages...)
 		}
@@ -183,6 +203,8 @@ func (r *run) lossDetail(lost []string, v judge.View) string {
 	origins := r.origins()
 	first, last := origins[lost[0]], origins[lost[len(lost)-1]]
 	switch {
+	case first.batch == last.batch && r.plan.Armed && first.step == r.plan.Step: // it was the latest at the time of the fault
+		return known.LatestAppend
 	case slices.ContainsFunc(v.Messages, func(m string) bool { return origins[m].position > first.position }):
 		return known.BeforeOthers
 	case first.batch == last.batch:

@@ -23,8 +23,8 @@ type Finding struct {
 	Blamed vectors.Guarantee
 	// Reopening is set if a recovery has failed.
 	Reopening Reopening
-	// severalNeeds is set if its view gives up further guarantees.
-	severalNeeds bool
+	// needs holds the guarantees that its view gives up, if there are several.
+	needs []vectors.Guarantee
 	// detail tells two bugs with the same symptom apart in a list of known failures. It may be empty.
 	detail string
 	// losesAppend is set if the finding also violates DurableAppends, although it counts under another guarantee.
