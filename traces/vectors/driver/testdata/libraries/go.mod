@@ -6,6 +6,7 @@ require (
 	github.com/hashicorp/go-hclog v0.14.1
 	github.com/hashicorp/raft v1.4.0
 	github.com/hashicorp/raft-wal v0.4.2
+	github.com/nsqio/go-diskqueue v1.2.0
 	github.com/tidwall/wal v1.2.1
 )
 
