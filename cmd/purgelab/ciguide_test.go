@@ -36,8 +36,8 @@ func TestCIGuide(t *testing.T) {
 	require.Len(t, guide, 2)
 	preparation, workflow := guide[0], guide[1]
 	if !suite.Exhaustive() {
-		const keepOneCase = "find ci/vectors -name '*.gz' ! -name 'delete-records-010.*' -delete\n"
-		preparation.Text = strings.Replace(preparation.Text, "purgelab vectors run", keepOneCase+"purgelab vectors run", 1)
+		oneCase := strings.NewReplacer("--smoke", "--smoke --case delete-records-010")
+		preparation.Text, workflow.Text = oneCase.Replace(preparation.Text), oneCase.Replace(workflow.Text)
 	}
 	suite.SetPath(t, filepath.Dir(suite.Purgelab(t)))
 	preparation.Follow(t, dir)
