@@ -159,7 +159,7 @@ func (b *builder) inferPurgeBegin(r *replicaState, boot Line) {
 func (b *builder) enterIncarnation(l Line) bool {
 	i := b.log.index(l.Incarnation)
 	if i < b.group.incarnation {
-		b.addEnded(l, i < 0, i >= 0 && b.log.incarnations[i+1].start.Kind == "forced")
+		b.addEnded(l, i < 0, i >= 0 && b.log.incarnations[i+1].mayBeForced())
 		return false
 	}
 	for b.group.incarnation < i {

@@ -38,6 +38,12 @@ type incarnationLog struct {
 	names   numbering // of the sessions and producers in its requests and replies
 }
 
+// mayBeForced reports whether an operator may have forced the incarnation. Only its own replicas report that, so the trace
+// cannot tell if it has ended before they did, and a later incarnation has reported its start.
+func (l *incarnationLog) mayBeForced() bool {
+	return l.start.Kind == "forced" || l.start.Incarnation > l.incarnation
+}
+
 // logOf reconstructs the log of a partition.
 func logOf(t *Trace, p op.Partition) *partitionLog {
 	a := &partitionLog{incarnations: []incarnationLog{newIncarnationLog(0)}}
