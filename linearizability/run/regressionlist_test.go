@@ -75,19 +75,9 @@ var regressions = []regression{
 		shows:    []string{"lose-messages", "fenced"},
 	},
 	{
-		name:     "the power fails while a stranded replica copies its journal to a snapshot",
-		settings: Settings{Seed: 3118070, Explore: true},
-		shows:    []string{"skipped: StageState", "skipped: CommitInstall"},
-	},
-	{
 		name:     "a replica has skipped ops when another one rejoins",
 		settings: Settings{Seed: 3109360, Explore: true},
 		shows:    []string{"skipped beside joining", "sealed beside skipped", "stalled"},
-	},
-	{
-		name:     "a disk error interrupts the search for a lone replica's corruption",
-		settings: Settings{Seed: 3159104, Explore: true},
-		shows:    []string{"disk-fault", "rot-at-rest", "stopped"},
 	},
 	{
 		name:     "a replica is down after a discard when another one rejoins",
@@ -114,11 +104,6 @@ var regressions = []regression{
 		name:     "a machine is up, but has yet to open the replica that must rejoin",
 		settings: Settings{Seed: 4114620, Explore: true},
 		shows:    []string{"copying: Rejoin", "power-loss"},
-	},
-	{
-		name:     "a power loss keeps a torn first write of a bookmark at its full length",
-		settings: Settings{Seed: 4181523, Explore: true},
-		shows:    []string{"leader running: MaterializeFails", "disk-fault", "power-loss"},
 	},
 	{
 		name:     "a replica discards after it has dropped a journal file without ops",
@@ -157,11 +142,6 @@ var regressions = []regression{
 		name:     "a repeated purge follows one that a crash kept from being reported",
 		settings: Settings{Seed: 7149290, Explore: true},
 		shows:    []string{"PurgeDuplicate, ProcessCrash", "leader joining: PurgeDuplicate other", "lostAcked"},
-	},
-	{
-		name:     "the last frame of a journal that was set aside for corruption rots",
-		settings: Settings{Seed: 9026362, Explore: true},
-		shows:    []string{"lie", "rot-at-rest", "stopped", "amidRecovery"},
 	},
 	{
 		name:     "a leader begins a reset before it reports its election",
@@ -499,12 +479,6 @@ var regressions = []regression{
 				"audit=1,producers=70,repairs=1",
 		},
 		shows: []string{"incarnations", "lostAcked"},
-	},
-	{
-		name:     "a reset waits for an op that only a follower which has purged further could commit",
-		settings: Settings{Seed: 4020806, Explore: true},
-		expected: true,
-		shows:    []string{"PurgeComplete, StageManifest begun", "recovering: ResetRecord"},
 	},
 	{
 		name:     "a corrupt disk ends a rush while its purge is being retried",

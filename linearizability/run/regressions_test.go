@@ -25,8 +25,6 @@ type regression struct {
 	plan string
 	// edit, if not nil, changes the plan.
 	edit func(*faults.Plan)
-	// expected is set if the run has violations, which must all have a documented cause.
-	expected bool
 	// shows lists what the run must reach, in the words of shownBy.
 	shows []string
 }
@@ -38,7 +36,7 @@ func TestRegressions(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := c.run(t)
 			_, reason := r.FirstFailure()
-			require.True(t, c.expected && r.Expected() || !c.expected && r.Verdict == verdict.Pass, "%s\n%s", reason, r.Settings.Replay())
+			require.Equal(t, verdict.Pass, r.Verdict, "%s\n%s", reason, r.Settings.Replay())
 			require.NotEmpty(t, c.shows)
 			require.Empty(t, c.missedBy(t, r), "the run no longer shows these\n%s", r.Settings.Replay())
 		})

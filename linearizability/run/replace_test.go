@@ -33,7 +33,7 @@ func TestReplacedDisks(t *testing.T) {
 		}
 	}
 	require.Greater(t, all.Replaced, int(n)/4)
-	require.GreaterOrEqual(t, all.Rejoined, all.Replaced)
+	require.GreaterOrEqual(t, all.Rejoined, all.Replaced-all.AmidRecovery, "a disk may be replaced again before its replicas have rejoined")
 }
 
 // In seed 74, a late Join message gives a running replica a new Raft member ID. The invariant
