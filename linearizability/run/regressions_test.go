@@ -32,7 +32,7 @@ type regression struct {
 // Each run passes, and still reaches the states for which it was pinned. If a change of the simulator moves a run away from
 // them, find a seed that reaches them again, or let a fault wait for the state.
 func TestRegressions(t *testing.T) {
-	for _, c := range regressions {
+	for _, c := range slices.Concat(exploredRegressions, fixedRegressions) {
 		t.Run(c.name, func(t *testing.T) {
 			r := c.run(t)
 			_, reason := r.FirstFailure()

@@ -5,16 +5,12 @@ import (
 	"purgelab/linearizability/run/faults"
 )
 
-func smallDisks(seed uint64) Settings {
-	return Settings{Seed: seed, Explore: true, Design: "advance", Tune: "disk-kib=256,stores=0,checkpoint-ops=1000"}
-}
-
 func diskFault(at, lasts int64, rule string, replicas ...int) faults.Fault {
 	return faults.Fault{At: at, For: lasts, Kind: faults.DiskFault, Replicas: replicas, Rule: rule}
 }
 
-// regressions lists the situations in which the replica, the simulator or a check once failed; see TestRegressions.
-var regressions = []regression{
+// fixedRegressions are those that list their settings.
+var fixedRegressions = []regression{
 	{
 		name: "a poll opens a segment that a reset has unlinked",
 		settings: Settings{
@@ -62,34 +58,6 @@ var regressions = []regression{
 		shows: []string{"running: CommitInstall", "running: ResetRecord", "elect"},
 	},
 	{
-		name: "delayed commits create and fill a log that was dropped",
-		settings: Settings{
-			Seed: 978, Explore: true, Faults: "rare", Replicas: 3, Tune: "stores=1", CompactOps: 6,
-		},
-		shows: []string{"slow-store", "recovering: CommitInstall"},
-	},
-	{
-		name:     "a commit of a dead process takes over a log that was lost and created again",
-		settings: Settings{Seed: 3029602, Explore: true},
-		edit:     withoutEffect(faults.LoseMessages, 2187),
-		shows:    []string{"lose-messages", "fenced"},
-	},
-	{
-		name:     "a replica has skipped ops when another one rejoins",
-		settings: Settings{Seed: 3109360, Explore: true},
-		shows:    []string{"skipped beside joining", "sealed beside skipped", "stalled"},
-	},
-	{
-		name:     "a replica is down after a discard when another one rejoins",
-		settings: Settings{Seed: 3154684, Explore: true},
-		shows:    []string{"discarded", "sealed", "stalled"},
-	},
-	{
-		name:     "a replica is stopped when a pause in a rush ends",
-		settings: Settings{Seed: 3103581, Explore: true},
-		shows:    []string{"foreign-disk", "foreignRefused"},
-	},
-	{
 		name: "the longest log cannot be replayed without discarded timestamps",
 		settings: Settings{
 			Seed: 13, Messages: "replicated", Clients: 1, Ops: 100, Faults: "dense", PurgeAck: "accepted", CompactOps: 8,
@@ -99,16 +67,6 @@ var regressions = []regression{
 				"producers=70,stray-requests=15,topic-commands=1,plane-sessions=8",
 		},
 		shows: []string{"discarded", "power-loss", "sealed"},
-	},
-	{
-		name:     "a machine is up, but has yet to open the replica that must rejoin",
-		settings: Settings{Seed: 4114620, Explore: true},
-		shows:    []string{"copying: Rejoin", "power-loss"},
-	},
-	{
-		name:     "a replica discards after it has dropped a journal file without ops",
-		settings: Settings{Seed: 4234208, Explore: true},
-		shows:    []string{"running: Discard", "discarded: Checkpoint"},
 	},
 	{
 		name: "a replica copies the whole inherited log after a part of a snapshot",
@@ -134,21 +92,6 @@ var regressions = []regression{
 		shows: []string{"recreated", "stalled"},
 	},
 	{
-		name:     "the journal's copy of discarded messages takes the room of the others",
-		settings: Settings{Seed: 4575530, Explore: true},
-		shows:    []string{"leader awaiting-room: Discard", "leader recovering+discarded+awaiting-room"},
-	},
-	{
-		name:     "a repeated purge follows one that a crash kept from being reported",
-		settings: Settings{Seed: 7149290, Explore: true},
-		shows:    []string{"PurgeDuplicate, ProcessCrash", "leader joining: PurgeDuplicate other", "lostAcked"},
-	},
-	{
-		name:     "a leader begins a reset before it reports its election",
-		settings: Settings{Seed: 9049554, Explore: true},
-		shows:    []string{"ResetFrontier, BecomeLeader"},
-	},
-	{
 		name: "a replica is down before it has copied the log that it inherits",
 		settings: Settings{
 			Seed: 18, Variant: "in-place", Clients: 3, Ops: 100, Faults: "aimed", Recreate: 2, CompactOps: 40,
@@ -158,17 +101,6 @@ var regressions = []regression{
 				"recovery-seals=2",
 		},
 		shows: []string{"copying: ProcessCrash", "rot-at-rest", "amidRecovery"},
-	},
-	{
-		name:     "another program takes the free space while a foreign disk is attached",
-		settings: Settings{Seed: 10210203, Explore: true},
-		shows:    []string{"foreign-disk", "foreignRefused"},
-	},
-	{
-		name:     "a replica skips ops, and then rejoins twice",
-		settings: Settings{Seed: 1000980, Explore: true},
-		plan:     "skip-and-rejoin-twice.json",
-		shows:    []string{"skipped", "skipped: PowerLoss", "joining"},
 	},
 	{
 		name: "the leader has compacted the next op of a full follower",
@@ -181,27 +113,6 @@ var regressions = []regression{
 				"plane-sessions=8",
 		},
 		shows: []string{"leader giving-way", "skipped"},
-	},
-	{
-		name:     "a leader without room refuses requests",
-		settings: smallDisks(6804392),
-		shows:    []string{"leader recovering+awaiting-room"},
-	},
-	{
-		name:     "a disk shrinks below its reserve",
-		settings: smallDisks(6805995),
-		shows:    []string{"running: CommitInstall", "fullDiskRemovals"},
-	},
-	{
-		name:     "a purge without a session has another copy in flight",
-		settings: smallDisks(6804954),
-		shows:    []string{"storm", "purgesAgain", "fullDiskRemovals"},
-	},
-	{
-		name:     "every machine is up, and none has opened its replica",
-		settings: smallDisks(6806040),
-		edit:     withoutEffect(faults.RotBase),
-		shows:    []string{"power-loss", "incarnations", "fullDiskRemovals"},
 	},
 	{
 		name: "a transfer of leadership fails during joint consensus",
@@ -479,42 +390,5 @@ var regressions = []regression{
 				"audit=1,producers=70,repairs=1",
 		},
 		shows: []string{"incarnations", "lostAcked"},
-	},
-	{
-		name:     "a corrupt disk ends a rush while its purge is being retried",
-		settings: Settings{Seed: 4244, Explore: true},
-		shows:    []string{"rot-at-rest", "purgesAgain"},
-	},
-	{
-		name:     "a write fails for lack of space whatever the ballast frees",
-		settings: Settings{Seed: 1000668, Explore: true},
-		plan:     "no-space-despite-ballast.json",
-		edit:     withoutEffect(faults.FlipRead),
-		shows:    []string{"disk-fault", "diskRestarts", "seal"},
-	},
-	{
-		name:     "an operator forces the successor of an incarnation that never began, and no machine has a log",
-		settings: Settings{Seed: 860, Explore: true},
-		shows:    []string{"lose-base", "NewIncarnation forced"},
-	},
-	{
-		name:     "the only replica loses the log that it has reported",
-		settings: Settings{Seed: 5327, Explore: true, Design: "advance", Bookmarks: "replicated", Ops: 100, Tune: "repairs=3,rot-at-rest=2"},
-		shows:    []string{"rot-at-rest", "amidRecovery", "stopped"},
-	},
-	{
-		name:     "the checkpoint of the only replica is replaced by an older copy",
-		settings: Settings{Seed: 5751, Explore: true, Design: "advance", Bookmarks: "replicated", Ops: 100, Tune: "repairs=3,rot-at-rest=2"},
-		shows:    []string{"rot-at-rest", "stopped"},
-	},
-	{
-		name:     "the only replica finds that its persisted checkpoint has lost ops",
-		settings: Settings{Seed: 1114, Explore: true, Design: "ordered", Replicas: 1, Ops: 60, CompactOps: 4, Tune: "rot-at-rest=2,checkpoint-ops=5,journal-bytes=256"},
-		shows:    []string{"rot-at-rest", "stopped"},
-	},
-	{
-		name:     "a file is restored from a time while a foreign disk was attached",
-		settings: Settings{Seed: 596, Explore: true, Design: "ordered", Replicas: 1, Ops: 60, CompactOps: 4, Tune: "rot-at-rest=2,checkpoint-ops=5,journal-bytes=256"},
-		shows:    []string{"foreign-disk", "rot-at-rest"},
 	},
 }
