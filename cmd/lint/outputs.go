@@ -26,6 +26,8 @@ var ownFiles = []string{
 	"linearizability/probe/internal/play/live/pool.go", "linearizability/probe/logtest", "linearizability/selfcheck/guards",
 	"traces/tlc/archive.go", "traces/tlc/jvm.go", "traces/tlc/launcher.go", "traces/tlc/session.go", "traces/tlc/syntaxtree.go",
 	"traces/tlc/models", "linearizability/run/spill.go",
+	// An example that the reader copies to an empty directory, where it cannot import outputPackage.
+	"docs/own-design",
 }
 
 // checkOutputs reports code that could replace or remove a user's file without the checks of
