@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 )
 
@@ -67,5 +69,52 @@ func TestDamageOfWhatABootTakesOnTrust(t *testing.T) {
 			require.NoError(t, c.boot(1))
 			require.NoError(t, c.replicas[0].Report().Suspect)
 		}
+	}
+}
+
+// A replica has set its first data directory aside for corruption, and has rejoined. A power loss undoes the removal of that
+// directory, with its flag. If the member record is then lost, the outdated log must not pass for the one in use.
+func TestFlaggedLogDoesNotCountWithoutAMemberRecord(t *testing.T) {
+	for name, lose := range map[string]func(*crashfs.Disk) error{
+		"corrupt": func(d *crashfs.Disk) error { return d.Rot("p0/member", 0, 1) },
+		"missing": func(d *crashfs.Disk) error { return d.FS().Remove("test", "p0/member") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			const segment = "p0/gen-0/seg-00000000000000000000.log"
+			c := newClusterOf(t, 3, func(cfg *Config) { cfg.SegmentBytes, cfg.CheckpointOps = 256, 10 })
+			c.elect()
+			for range 30 {
+				c.append("a")
+			}
+			c.settle()
+			c.crash(1, true)
+			c.faults[0] = faultfs.NewSet() // allows the replica to stop
+			require.NoError(t, errors.Join(c.disks[0].Rot(segment, 120, 1), c.boot(1)))
+			c.settle()
+			c.crash(1, true)
+			first := c.disks[0].Clone()
+			require.NoError(t, errors.Join(first.Rot(segment, 120, 1), c.boot(1)))
+			c.reach("rejoined", c.rejoined)
+			c.append("b")
+			c.settle()
+			inUse := c.lastWord(1)
+
+			c.crash(1, false)
+			fs := c.disks[0].FS()
+			first.Walk(func(file string, _ uint64, dir bool, data []byte) {
+				if _, exists := c.disks[0].Inode(file); exists {
+					return
+				} else if dir {
+					require.NoError(t, fs.Mkdir("test", file))
+					return
+				}
+				f, err := fs.Create("test", file)
+				require.NoError(t, err)
+				_, err = f.WriteAt("test", data, 0)
+				require.NoError(t, errors.Join(err, f.Close()))
+			})
+			require.NoError(t, errors.Join(lose(c.disks[0]), c.boot(1)))
+			require.Equal(t, Standing{Evidence: inUse.Evidence, Copied: true}, c.lastWord(1))
+		})
 	}
 }
