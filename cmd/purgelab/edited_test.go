@@ -34,7 +34,7 @@ var writers = []struct {
 var otherWriters = map[string][]string{
 	"it replaces nothing without --force": {"minimize --out", "probe --out", "record kafka --out", "vectors run --out"},
 	"its files are those of run or sweep": {"demo --out", "policies --out"},
-	"it shares the code of check":         {"probe --junit", "record kafka --junit", "spec check --junit", "spec check --html", "vectors run --junit"},
+	"it shares the code of check":         {"probe --junit", "record kafka --junit", "spec check --junit", "spec check --html", "trace validate --html", "vectors run --junit"},
 	"TestEditedFilesOfSlowCommandsStay":   {"teeth --out", "teeth --reasons", "minimize --defects", "minimize --scenario", "trace coverage --out", "matrix --out"},
 	"it holds progress, which it reads":   {"matrix --state"},
 	"TestEditedOutputsOfTLCStay":          {"spec check --keep", "trace validate --keep", "trace behaviours --out"},

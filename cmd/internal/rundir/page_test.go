@@ -55,8 +55,9 @@ func TestViolationsArePlacedInTime(t *testing.T) {
 
 // The run violates two properties in the same millisecond.
 func TestPageLeadsWithTheSweepsViolation(t *testing.T) {
-	r, err := run.Run(t.Context(), run.Settings{Seed: 17, Faults: "all", Defect: "duplicate-purge-wipes"})
+	r, err := run.Run(t.Context(), run.Settings{Seed: 22, Faults: "all", Defect: "duplicate-purge-wipes"})
 	require.NoError(t, err)
+	require.Equal(t, []string{"BoundaryAgreement", "RetryIdempotent"}, r.Violated())
 	dir := t.TempDir()
 	require.NoError(t, r.Write(dir))
 	page, err := Page([]string{dir})
