@@ -40,7 +40,8 @@ func EffectsOf(sem Semantics, ops []operation.Op, order []Placed) (e Effects) {
 		}
 		if without != nil && o != removal && x.As != Cut {
 			var reason string
-			if without, reason = p.stepFrom(without, o, x); reason != "" {
+			without, reason = p.stepFrom(without, o, x)
+			if reason != "" {
 				without, e.Seen = nil, append(e.Seen, removal)
 			}
 		}

@@ -74,14 +74,17 @@ func (m *moduleFlags) model(cmd *cobra.Command, scratch string) (dir string, mod
 	}
 	config := m.config
 	if config == "" {
-		if config, err = models.ConfigBeside(dir, manifest, file); err != nil {
+		config, err = models.ConfigBeside(dir, manifest, file)
+		if err != nil {
 			return "", model, usageError("--module: %w; name a configuration with --config", err)
 		}
 	}
-	if model, err = models.FromFile(dir, manifest, config, m.module); err != nil {
+	model, err = models.FromFile(dir, manifest, config, m.module)
+	if err != nil {
 		return "", model, &exitError{exitUsage, err}
 	}
-	if model, err = models.Override(dir, model, m.options.Settings, scratch); err != nil {
+	model, err = models.Override(dir, model, m.options.Settings, scratch)
+	if err != nil {
 		return "", model, usageError("--set %w", err)
 	}
 	return dir, model, nil
@@ -99,7 +102,8 @@ func (m *moduleFlags) validate(cmd *cobra.Command, paths []string, common traces
 	defer os.RemoveAll(scratch)
 	o := m.options
 	o.Jobs, o.Timeout, o.Keep = common.Jobs, common.Timeout, common.Keep
-	if o.Spec, o.Model, err = m.model(cmd, scratch); err != nil {
+	o.Spec, o.Model, err = m.model(cmd, scratch)
+	if err != nil {
 		return err
 	}
 	list, err := readEach(cmd, paths, tracefiles.ReadEvents)

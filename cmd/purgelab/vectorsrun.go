@@ -264,7 +264,8 @@ func (f *vectorsRun) options() (o play.Options, err error) {
 		return o, err
 	}
 	if f.known != "" {
-		if o.Known, err = known.Read(f.known); err != nil {
+		o.Known, err = known.Read(f.known)
+		if err != nil {
 			return o, usageError("--known: %w", err)
 		}
 	}

@@ -103,7 +103,8 @@ func (o Options) validate(ctx context.Context, tool tlc.Tool, name string, batch
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if dir, err = filepath.Abs(dir); err != nil {
+	dir, err = filepath.Abs(dir)
+	if err != nil {
 		return nil, err
 	}
 	for i, t := range batch {

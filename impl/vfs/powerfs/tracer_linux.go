@@ -91,7 +91,8 @@ func (t *tracer) start() error {
 	pid := t.cmd.Process.Pid
 	for _, step := range [][2]uintptr{{unix.PTRACE_DETACH, uintptr(unix.SIGSTOP)}, {unix.PTRACE_SEIZE, options}} {
 		_, err := waitFor(unix.P_PID, pid, unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT)
-		if err = cmp.Or(err, ptrace(step[0], pid, step[1])); err != nil {
+		err = cmp.Or(err, ptrace(step[0], pid, step[1]))
+		if err != nil {
 			_ = t.cmd.Process.Kill() // it may have ended
 			_ = t.cmd.Wait()
 			return fmt.Errorf("%w, and ptrace below another seccomp listener: %w", ErrUnavailable, err)

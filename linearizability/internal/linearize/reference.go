@@ -88,7 +88,8 @@ func onReference(ctx context.Context, sem model.Semantics, p *problem.Partition,
 			d.Evidence.Excused = map[broker.Allowance][]int32{broker.AcceptedPurges: indexesOf(p, effects.Delayed...)}
 		}
 	case verdict.Fail:
-		if d.Violations = classified(ctx, p, f.Reached); d.Violations == nil {
+		d.Violations = classified(ctx, p, f.Reached)
+		if d.Violations == nil {
 			v := unexplained(indexesOf(p, f.Stuck)[0], true)
 			if f.Reason != "" {
 				v.Note += "; after the longest order, " + f.Reason

@@ -96,7 +96,8 @@ func (c *child) search(ctx context.Context, report func(string, *search.SweepRes
 	if c.CallWindow < 0 || c.MaxFreeDelay < 0 {
 		return nil, errors.New("Config.CallWindow and Config.MaxFreeDelay must not be negative")
 	}
-	if c.accepted, err = newAccepted(c.Config); err != nil {
+	c.accepted, err = newAccepted(c.Config)
+	if err != nil {
 		return nil, err
 	}
 	x := &search.Exhaustive{Options: config.Defaults("logtest"), Steps: c.steps(), TimeLimit: max(cmp.Or(c.TimeLimit, defaultTimeLimit), 1), CallWindow: c.CallWindow}

@@ -94,7 +94,8 @@ func WriteSuite(ctx context.Context, suite, dir string) (vectors.Written, error)
 	written := index()[suite].Summary
 	err := Each(suite, false, func(file string, r io.Reader) error {
 		text, err := io.ReadAll(r)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+		err = cmp.Or(err, ctx.Err())
+		if err != nil {
 			return err
 		}
 		return written.WriteCase(dir, suite, file, text)
