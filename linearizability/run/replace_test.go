@@ -2,10 +2,14 @@ package run
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/internal/seeds"
 	"purgelab/linearizability/run/faults"
@@ -36,9 +40,14 @@ func TestReplacedDisks(t *testing.T) {
 	require.GreaterOrEqual(t, all.Rejoined, all.Replaced-all.AmidRecovery, "a disk may be replaced again before its replicas have rejoined")
 }
 
-// In seed 74, a late Join message gives a running replica a new Raft member ID. The invariant
-// checker must then treat the replica as restarted.
+// A replica loses power repeatedly on a slow network, so a late Join message gives it a new Raft member ID while it runs. The
+// invariant checker must then treat the replica as restarted.
 func TestMemberBecomesAnother(t *testing.T) {
-	s := Settings{Seed: 74, Partitions: 2, Messages: "replicated", Bookmarks: "replicated", Faults: "all", NoTrace: true}
-	require.Equal(t, "pass", mustRun(t, s).Verdict.String())
+	plan := &faults.Plan{Network: sim.Network{Slow: 0.3, Duplicate: 0.3}}
+	for at := int64(400); at < 700; at += 30 {
+		plan.Faults = append(plan.Faults, faults.Fault{At: at, For: 5, Kind: faults.PowerLoss, Replicas: []int{2}})
+	}
+	r := requirePass(t, Settings{Seed: 15, Ops: 60, Clients: 1, Messages: "replicated", Bookmarks: "replicated", Tune: "election-ticks=10", Plan: plan})
+	require.True(t, slices.ContainsFunc(r.Trace, func(e observe.Event) bool { return errors.As(e.Err, new(*replica.RemovedError)) }),
+		"about one seed in forty reaches that state")
 }
