@@ -34,7 +34,7 @@ var fixedRuns = []struct {
 	{run.Settings{Design: "ordered", Faults: "dirsync-failure", Ops: 60}, []uint64{28}},
 	{run.Settings{Design: "ordered", Ops: 400, CompactOps: 5, Plan: purgeHindered}, []uint64{1, 5}},
 	{run.Settings{Design: "ordered", Variant: "in-place", Faults: "second-crash", Ops: 60}, []uint64{1}},
-	{run.Settings{Design: "advance", Faults: "all", Ops: 100}, []uint64{1, 2, 3}},
+	{run.Settings{Design: "advance", Faults: "all", Ops: 100}, []uint64{1, 2, 3, 35}},
 	{run.Settings{Design: "ordered", Faults: "all", Ops: 100, CompactOps: 5}, []uint64{1, 10, 12, 22}},
 	{run.Settings{Design: "ordered", Faults: "all", Ops: 60, CompactOps: 6}, []uint64{8, 51, 73}},
 	{run.Settings{Design: "advance", Faults: "all", Ops: 100, CompactOps: 5}, []uint64{1, 10, 22, 23, 98}},
