@@ -92,7 +92,8 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkTrackRecord(t)
 	all := generated(t, vectors.DeleteRecordsSuite)
 	runCases := func(t *testing.T, cases []play.Case, smoke bool) *explain.Report {
-		o := play.Options{Waive: l.waived, Smoke: smoke, EveryClass: true}
+		// The subtest smoke is the run of --smoke. The others have fewer cases, or other ones, and add the finest classes.
+		o := play.Options{Waive: l.waived, Smoke: smoke, EveryClass: !strings.HasSuffix(t.Name(), "/smoke")}
 		if !l.largeSegments || strings.HasSuffix(t.Name(), "/sample") {
 			o.SegmentLimit = fill.DefaultSegmentLimit
 		}
