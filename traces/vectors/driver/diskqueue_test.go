@@ -57,7 +57,7 @@ func TestDiskQueue(t *testing.T) {
 		"append succeeds although a call on q.diskqueue.<n>.dat has failed",
 		"deleteRecords succeeds although a call on q.diskqueue.<n>.dat has failed",
 	})
-	require.Less(t, first.Runs, 2000, "a job of one CPU minute has room for about 2,500 runs")
+	require.Less(t, first.Runs, 2500, "a job of one CPU minute has room for about 2,500 runs")
 	o.Known = knownFailures(t, first)
 
 	t.Run("the fix passes", func(t *testing.T) {

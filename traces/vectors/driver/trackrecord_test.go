@@ -92,8 +92,7 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkTrackRecord(t)
 	all := generated(t, vectors.DeleteRecordsSuite)
 	runCases := func(t *testing.T, cases []play.Case, smoke bool) *explain.Report {
-		// The subtest smoke is the run of --smoke. The others have fewer cases, or other ones, and add the finest classes.
-		o := play.Options{Waive: l.waived, Smoke: smoke, EveryClass: !strings.HasSuffix(t.Name(), "/smoke")}
+		o := play.Options{Waive: l.waived, Smoke: smoke}
 		if !l.largeSegments || strings.HasSuffix(t.Name(), "/sample") {
 			o.SegmentLimit = fill.DefaultSegmentLimit
 		}
@@ -164,7 +163,7 @@ func (l realLog) checkSegments(t *testing.T, adapter []string) {
 
 // checkProduction requires that a smoke run rolls and removes a segment of the default size, and finds only recorded bugs.
 func (l realLog) checkProduction(t *testing.T, cases []play.Case, adapter []string) {
-	report := runCommand(t, cases, play.Options{Waive: l.waived, Smoke: true, EveryClass: true, SegmentLimit: fill.DefaultSegmentLimit}, adapter...)
+	report := runCommand(t, cases, play.Options{Waive: l.waived, Smoke: true, SegmentLimit: fill.DefaultSegmentLimit}, adapter...)
 	t.Log(report)
 	require.Empty(t, report.Undecided)
 	require.NotNil(t, report.Filling)
@@ -179,7 +178,7 @@ const caseWithFullDisk = 13
 
 // checkFullDisk requires that the log needs each of its waivers on a full disk, and has only the recorded bugs there.
 func (l realLog) checkFullDisk(t *testing.T, cases []play.Case, adapter []string) {
-	o := play.Options{Waive: slices.Concat(l.waived, l.whenFull), Smoke: true, EveryClass: true, FullDisk: true, SegmentLimit: fill.DefaultSegmentLimit}
+	o := play.Options{Waive: slices.Concat(l.waived, l.whenFull), Smoke: true, FullDisk: true, SegmentLimit: fill.DefaultSegmentLimit}
 	process := &client.Process{Command: adapter, Timeout: timeout}
 	if l.hangsWhenFull {
 		process.Timeout = 20 * time.Second

@@ -22,7 +22,7 @@ const (
 	byPrevious
 	// byNeighbours tells apart the op, the fault, the call, and the calls before and after it.
 	byNeighbours
-	// byNext adds the next step to the class byCall of the other faults. A smoke run ends after this level.
+	// byNext adds the next step to the class byCall of the other faults.
 	byNext
 	// byContext combines the neighbours with the previous or the next step.
 	byContext

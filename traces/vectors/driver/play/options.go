@@ -15,8 +15,8 @@ var Waivable = []vectors.Guarantee{
 type Options struct {
 	Waive []vectors.Guarantee
 	Known known.List
-	// Smoke ends the run once each class of calls has had its faults, apart from the finest classes. EveryClass adds those.
-	Smoke, EveryClass bool
+	// Smoke ends the run once each class of calls has had its faults.
+	Smoke bool
 	// POSIX repeats each case with the power losses that POSIX allows and ext4 does not. It needs the feature Directory.
 	POSIX bool
 	// FailFast ends the run at the first failure that is neither waived nor known.

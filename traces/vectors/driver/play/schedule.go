@@ -216,9 +216,6 @@ func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (cov
 	}
 	variant := runners[0].variant
 	levels := variant.levels()
-	if s.options.Smoke && !s.options.EveryClass {
-		levels = min(levels, byNext+1)
-	}
 	for level := 0; level < levels; {
 		if err := s.planTargets(ctx, runners); err != nil {
 			return covered, err
@@ -232,7 +229,6 @@ func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (cov
 		progress := s.newProgress(fmt.Sprintf("%snew kinds of call, level %d of %d", variant.where(), level+1, levels), count)
 		err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
 			c.defers = true
-			c.beyondSmoke = c.beyondSmoke || level > byNext
 			defer c.freeDisks()
 			for _, t := range chosen[c] {
 				if err := s.runTarget(ctx, c, t); err != nil {
