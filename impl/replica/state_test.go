@@ -4,13 +4,13 @@ import (
 	"flag"
 	"fmt"
 	"math/bits"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/internal/doctest"
 	"purgelab/model/op"
 )
 
@@ -162,15 +162,5 @@ func describeStates() string {
 }
 
 func TestArchitectureShowsTheStates(t *testing.T) {
-	const page, begin, end = "../../ARCHITECTURE.md", "<!-- states: begin -->\n", "<!-- states: end -->\n"
-	text, err := os.ReadFile(page)
-	require.NoError(t, err)
-	before, rest, begins := strings.Cut(string(text), begin)
-	shown, after, ends := strings.Cut(rest, end)
-	require.True(t, begins && ends, "the page has lost its marks")
-	if *update {
-		require.NoError(t, os.WriteFile(page, []byte(before+begin+describeStates()+end+after), 0o644))
-		return
-	}
-	require.Equal(t, describeStates(), shown, "run: go test ./impl/replica -run TestArchitectureShowsTheStates -update")
+	doctest.Generated(t, "../../ARCHITECTURE.md", "states", describeStates(), *update)
 }

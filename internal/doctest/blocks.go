@@ -1,5 +1,5 @@
 // Package doctest reads the commands of the manual, runs them as a reader would, and compares their output with what
-// the page shows. Only tests import it.
+// the page shows. It also keeps the generated blocks of the pages current. Only tests import it.
 package doctest
 
 import (
