@@ -34,42 +34,12 @@
 //	offset of Boot, Reclaim   There (advance)
 //	term                      none: see TraceGroupRules.tla
 //
-// # Inferred steps
+// # Inferred steps and the rules of the group
 //
-// Some steps have no event of their own and are inserted before TLC sees the piece:
+// docs/traces.md#inferred-steps lists the steps that have no event of their own, and are inserted before TLC sees
+// the piece. CommitElsewhere steps supply the ops of an installed snapshot. Advance has no transfer module, so
+// TraceAdvance restates Transfer for its disk.
 //
-//   - A durable step, op or snapshot install that a crash kept from being reported is
-//     inferred from the next Boot and placed before the crash.
-//   - A power loss keeps everything up to the highest op that the next Boot finds on the disk
-//     (its front). Earlier unsynced entries may be lost, but they count as present, because
-//     the replica writes them again when it replays its journal.
-//   - One event may stand for several steps: a journal write for its ops, an unlink for
-//     each file, the removal of a segment for its batches, StageState for all chunks and
-//     their fsyncs, and PurgeSwitch in place for the unlinks and fsyncs of the cleanup.
-//   - A new incarnation starts before its first event. It inherits a prefix of the previous
-//     log that must include everything persisted under the header's policies, followed by
-//     the rest of the log of the machine that it continues from. Each replica replays that
-//     log and must reach the same effects.
-//   - A replica that installs a snapshot never saw the ops in it. CommitElsewhere steps
-//     supply them as other replicas reported them, and the snapshot must equal their result.
-//     Advance has no transfer module, so TraceAdvance restates Transfer for its disk.
-//
-// # Rules of the group level
-//
-// AgreedLog.tla specifies membership, but traces are checked only against the membership rules that
-// a purge needs: a replica that lost power under a replicated policy returns by Rejoin or in a new
-// incarnation, unless a Shutdown came first; a new member leads only after the changes that make it
-// a voter; a change leaves the same number of voters everywhere; and no replica of an ended
-// incarnation leads, commits or answers. TraceGroupRules.tla adds the rules for terms, leaders
-// and replies, and TraceJournals.tla those for fsyncs and skips.
-//
-// A snapshot that a replica receives may match any replica's offer, because all snapshots that end
-// at the same op are equal. The sender has applied exactly what it knows to be committed.
-// Compaction is not tracked in the group.
-//
-// Under reset-record, a snapshot also depends on the sender's generation and floor (the last op
-// that its purge removed): the snapshot must be the result of the ops above that floor, as reported
-// in that generation. The journal is overwritten only after a leader change. The group omits replay
-// after a boot. In a trace without the event RequestPurge, which is one before RequestVersion, purge
-// intents count as committed from the start.
+// AgreedLog.tla specifies membership, but traces are checked only against docs/traces.md#rules-of-the-group.
+// TraceGroupRules.tla adds the rules for terms, leaders and replies, and TraceJournals.tla those for fsyncs and skips.
 package traces

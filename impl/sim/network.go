@@ -9,15 +9,19 @@ import (
 
 // Network holds the properties of every link. Probabilities are per message.
 type Network struct {
-	Loss      float64 `json:"loss"`
+	// Loss is the probability that a message is lost.
+	Loss float64 `json:"loss"`
+	// Duplicate is the probability that a message arrives twice.
 	Duplicate float64 `json:"duplicate"`
-	// Slow is the probability that a message takes up to SlowDelay longer, so that many
+	// Slow is the probability that a message takes up to `slowDelay` longer, so that many
 	// others overtake it.
 	Slow float64 `json:"slow"`
-	// Delays in microseconds.
-	MinDelay  int64 `json:"minDelay,omitempty"`  // default 100
-	MaxDelay  int64 `json:"maxDelay,omitempty"`  // default 1500
-	SlowDelay int64 `json:"slowDelay,omitempty"` // default 60000
+	// MinDelay is the shortest delay of a message, in microseconds. The default is 100.
+	MinDelay int64 `json:"minDelay,omitempty"`
+	// MaxDelay is the longest delay of a message that is not slow, in microseconds. The default is 1,500.
+	MaxDelay int64 `json:"maxDelay,omitempty"`
+	// SlowDelay is the longest further delay of a slow message, in microseconds. The default is 60,000.
+	SlowDelay int64 `json:"slowDelay,omitempty"`
 }
 
 func (n *Network) defaults() {

@@ -15,9 +15,12 @@ import (
 // Spoil holds the probabilities of faults in snapshot transfer messages, which come on top of the
 // Network faults.
 type Spoil struct {
-	Chunk    float64 `json:"chunk"`    // a bit of a chunk's messages flips
-	Manifest float64 `json:"manifest"` // a bit of a manifest flips
-	Late     float64 `json:"late"`     // a duplicate is delivered late
+	// Chunk is the probability that a bit flips in a chunk of a snapshot.
+	Chunk float64 `json:"chunk"`
+	// Manifest is the probability that a bit flips in the manifest of a snapshot.
+	Manifest float64 `json:"manifest"`
+	// Late is the probability that a duplicate of a message arrives during a later transfer, or after its receiver has restarted.
+	Late float64 `json:"late"`
 }
 
 type transferFaults struct {

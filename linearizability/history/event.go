@@ -16,13 +16,6 @@
 //
 // A missing completion is equivalent to info. Times are strictly increasing, so the events
 // are totally ordered.
-//
-// In a simulated run, register returns a session, and a request may name its incarnation. The
-// operation new-incarnation, by process −1 minus the partition, lasts until a new incarnation can
-// answer. Its may_lose lists what may be missing: messages, bookmarks, with both also purges, or
-// synced for anything. Its reply has the new position, start and end, and agreed, the old
-// incarnation's last known committed end. A partition gets a new number when it is recreated, or
-// when its op numbers restart.
 package history
 
 import (

@@ -7,23 +7,31 @@ import (
 )
 
 // Limits are the settings of a topic under which the broker removes, redelivers or withholds messages
-// without a request. A field that is zero or empty sets no limit.
+// without a request. A field that is zero or empty sets no limit. A string is a number in the history's time unit, or a duration.
+// docs/reference/contracts.md shows the comment of each field.
 type Limits struct {
+	// Messages is the number of messages that a partition keeps, as with `max_msgs` in NATS.
 	Messages uint32 `json:"messages,omitempty"`
-	Bytes    uint32 `json:"bytes,omitempty"`
-	// Bytes counts the payloads, plus MessageOverhead for each message and AppendOverhead for
-	// each append. A payload counts as at least PaddedTo bytes, for clients that pad it.
-	PaddedTo        uint32 `json:"padded_to,omitempty"`
+	// Bytes is the size that a partition keeps, as with `retention.bytes` in Kafka. The size is the sum of the payloads and the overheads.
+	Bytes uint32 `json:"bytes,omitempty"`
+	// PaddedTo is the least size of a payload, for a client that pads its payloads. It needs `bytes`.
+	PaddedTo uint32 `json:"padded_to,omitempty"`
+	// MessageOverhead is the number of bytes that each message adds beyond its payload. It needs `bytes`, and must be exact under `nats`.
 	MessageOverhead uint32 `json:"message_overhead,omitempty"`
-	AppendOverhead  uint32 `json:"append_overhead,omitempty"`
-	// PerSubject is the number of messages that each subject keeps. Compaction keeps 1.
+	// AppendOverhead is the number of bytes that each append adds, such as a batch's header. It needs `bytes`, and must be exact under `nats`.
+	AppendOverhead uint32 `json:"append_overhead,omitempty"`
+	// PerSubject is the number of messages that each subject or key keeps. The value 1 states key compaction, and 0 states that there is none.
 	PerSubject uint32 `json:"per_subject,omitempty"`
-	// TombstoneAge is the time for which compaction must keep a tombstone after it has removed the older messages of its subject.
+	// TombstoneAge is the time for which key compaction must keep a tombstone after it has removed the older messages of its key, as
+	// with `delete.retention.ms` in Kafka. It needs `per_subject`, and is 0 by default.
 	TombstoneAge string `json:"tombstone_age,omitempty"`
-	// Age, AckWait and TombstoneAge are numbers in the history's time unit, or durations for ISO-8601 times.
-	Age     string `json:"age,omitempty"`
+	// Age is the time after which a message may expire, counted from the call of its append. If a producer's timestamps may lie in
+	// the past, subtract how far.
+	Age string `json:"age,omitempty"`
+	// AckWait is the time after which an unacknowledged message must be delivered again. It must not come earlier, unless the consumer
+	// has returned it. Only `nats`, `pulsar` and `redis` take this limit.
 	AckWait string `json:"ack_wait,omitempty"`
-	// Unacked is the number of unacknowledged messages at which a consumer gets no new one.
+	// Unacked is the number of unacknowledged messages at which a consumer gets no new one. Only `nats` takes this limit, where it is `MaxAckPending`.
 	Unacked uint32 `json:"unacked,omitempty"`
 }
 

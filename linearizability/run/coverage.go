@@ -8,22 +8,23 @@ import (
 
 // Coverage counts the situations that put a purge to the test. A pass says nothing about one whose
 // count is zero. In the design advance, every deletion of records counts as a purge.
+// docs/simulation.md shows the comment of each field.
 type Coverage struct {
 	// Purges counts the purges that removed at least one message.
 	Purges int `json:"purges"`
 	// Retries counts the repeats of a purge that found messages which were appended after it. A client,
 	// a new leader or a replica whose step failed may repeat a purge. Only a replica's repeats appear
-	// in a trace, as PurgeDuplicate or RetryPurge.
+	// in a trace, as `PurgeDuplicate` or `RetryPurge`.
 	Retries int `json:"retries"`
 	// Recoveries counts the restarts of a replica between the first and the last step of a purge. In the
-	// design advance, the last step is the checkpoint that stores the new start offset.
+	// design `advance`, the last step is the checkpoint that stores the new start offset.
 	Recoveries int `json:"recoveries"`
 	// Installs counts the installed snapshots that included a purge which the receiver had not applied.
 	Installs int `json:"installs"`
-	// FullDiskRemovals counts the purges and deletions that were requested while a disk with a capacity was full.
+	// FullDiskRemovals counts the purges and deletions that were requested while a disk of limited size was full.
 	FullDiskRemovals int `json:"fullDiskRemovals,omitempty"`
 	// KeptFullDisks counts the times that a partition made no progress until its disks were enlarged, because the contract kept
-	// messages that a purge or a deletion had named. The unchanged contract never does.
+	// messages that a purge or a deletion had named. The built-in contract never keeps them.
 	KeptFullDisks int `json:"keptFullDisks,omitempty"`
 }
 

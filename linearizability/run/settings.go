@@ -4,7 +4,7 @@
 //
 //	settings.go  the inputs of a run; the same flags reproduce it byte for byte
 //	replay.go    those flags, and the replay commands
-//	vary.go      settings chosen by the seed; tuning.go has the low-level ones
+//	vary.go      settings chosen by the seed; parameters.go and tuning.go have the low-level ones
 //	explore.go   the choices of the default sweep
 //	run.go       the phases of a run
 //	script.go    the clients and their history

@@ -14,27 +14,30 @@ import (
 	"purgelab/model/operation"
 )
 
-// A script is stored as JSON lines. Requests have the same form as in a history
-// (docs/history.md):
-//
-//	{"client":0,"at":402511,"f":"append","value":{"payloads":["m1"]},"partition":0}
-//	{"client":2,"at":403020,"f":"purge","value":{},"partition":0,"patience":50000}
-//	{"client":1,"at":510000,"f":"recreate","partition":0,"inTwo":true}
-//
-// The field at is the earliest start, in microseconds. A file that was cut off between two lines cannot be detected.
-
 // line is one line of a workload script file: the JSON form of one client operation.
+// docs/reference/fields.md#workload-files describes the format, and shows the comment of each field.
 type line struct {
-	Client    *int            `json:"client"`
-	At        int64           `json:"at"`
-	F         string          `json:"f"`
-	Value     json.RawMessage `json:"value,omitempty"`
-	Partition op.Partition    `json:"partition"`
-	Patience  int64           `json:"patience,omitempty"`
-	Accepted  bool            `json:"accepted,omitempty"`
-	Topic     bool            `json:"topic,omitempty"`
-	InTwo     bool            `json:"inTwo,omitempty"`
-	NoAck     bool            `json:"noAck,omitempty"`
+	// Client is the client that sends the request, from 0 to 63. It is required.
+	Client *int `json:"client"`
+	// At is the earliest start of the request, in simulated microseconds. The request starts later if the client's previous
+	// one has not finished.
+	At int64 `json:"at"`
+	// F is the kind of request. It is required.
+	F string `json:"f"`
+	// Value holds the fields of the request, as in a history. It cannot have `session`, `sequence` or `intent`, because the simulator assigns those.
+	Value json.RawMessage `json:"value,omitempty"`
+	// Partition is the partition, from 0 to 63. The number also refers to the partition after it has been re-created.
+	Partition op.Partition `json:"partition"`
+	// Patience is the client's timeout in microseconds, after which the outcome is unknown. By default there is none.
+	Patience int64 `json:"patience,omitempty"`
+	// Accepted lets a purge be acknowledged as soon as its intent is committed, if it is `true`.
+	Accepted bool `json:"accepted,omitempty"`
+	// Topic makes a purge cover every partition, if it is `true`. Such a purge is acknowledged as with `accepted`.
+	Topic bool `json:"topic,omitempty"`
+	// InTwo makes a `recreate` delete and create the partition in two separate steps, if it is `true`.
+	InTwo bool `json:"inTwo,omitempty"`
+	// NoAck makes the client send the request without waiting for a reply, if it is `true`.
+	NoAck bool `json:"noAck,omitempty"`
 }
 
 // recreate names the step that re-creates a partition. Histories have no such operation.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Gauge names a further number in the reply to a count. Other replies have none.
+// Gauge names a further number in the reply to a count. Other replies have none. docs/reference/fields.md shows the comment of each.
 type Gauge string
 
 // The gauges of a whole stream.
@@ -25,15 +25,15 @@ const (
 
 // The gauges of a consumer.
 const (
-	// AckFloor is the position up to which the consumer has acknowledged every stored message that it got.
+	// AckFloor is the position up to which the consumer has acknowledged every stored message that it has received.
 	AckFloor Gauge = "ack_floor"
-	// UnackedCount is the number of stored messages that the consumer has got and not acknowledged.
+	// UnackedCount is the number of stored messages that the consumer has received and not acknowledged.
 	UnackedCount Gauge = "unacked_count"
-	// RedeliveredCount is the number of those that it has got more than once.
+	// RedeliveredCount is the number of unacknowledged messages that the consumer has received more than once.
 	RedeliveredCount Gauge = "redelivered_count"
 	// DeliveryCount is the number of the consumer's latest delivery. Redeliveries have numbers of their own.
 	DeliveryCount Gauge = "delivery_count"
-	// DeliveryFloor is the number up to which none of its deliveries awaits an acknowledgement.
+	// DeliveryFloor is the delivery number up to which no delivery to the consumer awaits an acknowledgement.
 	DeliveryFloor Gauge = "delivery_floor"
 )
 

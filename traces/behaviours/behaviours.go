@@ -4,14 +4,7 @@
 // They come from the modules SIM*.tla, which resolve the specification's nondeterminism in the
 // same way as the implementation.
 //
-// # Files
-//
-// A file has one JSON object per line, as in traces/replay/testdata/example.ndjson. Each behaviour begins with a
-// [Header], and has one [Act] for each action. traces/replay/testdata/actions.md lists the actions and their parameters.
-//
-// # Rules for generating and reading behaviours
-//
-// A behaviour omits the op that creates the partition, so its op 1 is op 2 of a trace.
+// docs/traces.md#behaviour-files describes the files. Each behaviour begins with a [Header], and has one [Act] for each action.
 //
 // A sampled behaviour draws its steps with the weights of spec/simulation/MCReplayWeights.tla, so that
 // most behaviours purge a message and append afterwards. The group models with transfers, membership

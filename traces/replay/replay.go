@@ -17,31 +17,7 @@
 //
 // Drive and GroupDrive take the same actions from scenario text and compare nothing.
 //
-// # What is not compared
-//
-// Single replica:
-//   - The specification starts serving in a separate action; the replica serves as soon
-//     as it can.
-//   - A deleted bookmark does not record the op that deleted it.
-//   - What is durable is compared only for the directory that a boot would open.
-//   - Of a reset-record or in-place bookmark file, three versions are compared: the newest, the one
-//     at the checkpoint, and the durable one.
-//   - The memory of a replica whose boot is finishing a cleanup, because Open has not returned.
-//   - The file names of a staged snapshot become durable with its records, so an earlier
-//     power loss may drop synced chunks, which are then fetched again.
-//
-// Group:
-//   - Sessions, and everything about a replica that is down or in a cleanup in place.
-//   - The leader's journal length while it is about to propose, and its commit index
-//     until an op of its own term commits.
-//   - A staged (partly received) snapshot once the replica's log has reached its last op,
-//     because the replica may keep the files for a while. A power loss keeps all of them.
-//
-// AgreedLog:
-//   - The bootstrap and membership ops, which the module does not have.
-//   - The ops that an incarnation inherits, which are copied as state and not journaled.
-//   - The variable log, which equals the leader's journal.
-//   - A replica may acknowledge less than the specification allows, but never more.
+// docs/traces.md#what-a-replay-does-not-compare lists what the views leave out.
 package replay
 
 import (

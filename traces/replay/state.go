@@ -49,7 +49,7 @@ func parseLocalAct(a *behaviours.Act) (*localAct, error) {
 // A localState is a decoded state of the TLA+ module that specifies a single replica of one purge design.
 type localState interface {
 	common() *commonState
-	// view projects the state to what the implementation exposes. The package comment lists what
+	// view projects the state to what the implementation exposes. docs/traces.md lists what
 	// it omits.
 	view() localView
 }

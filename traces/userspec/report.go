@@ -12,51 +12,72 @@ import (
 	"purgelab/traces/tlc/models"
 )
 
-// Report is the result of validating one trace.
+// Report is the result of validating one trace. docs/own-traces.md shows the comments of its fields, and those of Coverage and Rejection.
 type Report struct {
-	Trace   string      `json:"trace"`
+	// Trace is the name of the trace file.
+	Trace string `json:"trace"`
+	// Verdict is `pass`, `fail` or `undecided`.
 	Verdict tlc.Verdict `json:"verdict"`
 	// Reason says why the trace is undecided.
 	Reason string `json:"reason,omitempty"`
-	Events int    `json:"events"` // in the file
-	Judged int    `json:"judged"` // the events that were accepted or rejected
-	// Coverage is set if a behaviour matches all events and satisfies the invariants.
+	// Events is the number of events in the file.
+	Events int `json:"events"`
+	// Judged is the number of events that were accepted or rejected.
+	Judged int `json:"judged"`
+	// Coverage says what the trace has left unchecked. It is present if a behaviour matches all events and satisfies the invariants.
 	Coverage *Coverage `json:"coverage,omitempty"`
-	// Rejections holds the first line that is wrong. For an undecided trace, it holds the line that may be wrong, if any.
+	// Rejections describes the first line that is wrong. For an undecided trace, it describes the line that may be wrong, if there is one.
 	Rejections []Rejection `json:"rejections,omitempty"`
 }
 
 // Coverage says what a trace has left unchecked.
 type Coverage struct {
-	Actions     int      `json:"actions"`            // the alternatives of the next-state relation
-	Unused      []string `json:"unused"`             // those that never occurred
-	Uncompared  []string `json:"uncompared"`         // the variables of which no event has a value
-	Checked     []string `json:"checked,omitempty"`  // the invariants, and the temporal properties without liveness
-	Liveness    []string `json:"liveness,omitempty"` // the other properties, whose liveness a finite trace cannot violate
-	Ignored     []string `json:"ignored,omitempty"`  // the constraints
-	SilentSteps int      `json:"silentSteps"`        // in the behaviour that matches
-	MostStates  int      `json:"mostStates"`         // the most states that were possible at one event
-	// Partial is empty if the properties hold in every behaviour that matches. Otherwise it says why the search has followed only some.
+	// Actions is the number of alternatives of the next-state relation.
+	Actions int `json:"actions"`
+	// Unused lists the alternatives that never occurred.
+	Unused []string `json:"unused"`
+	// Uncompared lists the variables of which no event has a value.
+	Uncompared []string `json:"uncompared"`
+	// Checked lists the invariants, and the temporal properties without liveness.
+	Checked []string `json:"checked,omitempty"`
+	// Liveness lists the other properties, whose liveness a finite trace cannot violate.
+	Liveness []string `json:"liveness,omitempty"`
+	// Ignored lists the constraints of the configuration.
+	Ignored []string `json:"ignored,omitempty"`
+	// SilentSteps is the number of steps without an event in the behaviour that matches.
+	SilentSteps int `json:"silentSteps"`
+	// MostStates is the largest number of states that were possible at one event.
+	MostStates int `json:"mostStates"`
+	// Partial says why the search has followed only some of the behaviours that match. It is empty if the properties hold in all of them.
 	Partial string `json:"partial,omitempty"`
 }
 
 // Rejection describes an event that the specification does not allow, or after which a property is violated.
 type Rejection struct {
-	Spec     string       `json:"spec"` // the module
-	Line     int          `json:"line"`
-	Event    string       `json:"event,omitempty"`    // its action and arguments
-	Matched  int          `json:"matched"`            // the number of events before it
-	Property string       `json:"property,omitempty"` // the violated one
-	Summary  string       `json:"summary"`            // what is wrong with the line
-	Reason   string       `json:"reason"`             // one line: which condition fails, with its values
-	Harm     *models.Harm `json:"harm,omitempty"`
-	// State is the one before the event, or the one that violates the property. If the trace leaves several possible, it is
-	// the one from which a step comes closest to the event, and States is their number.
-	State   map[string]string `json:"state,omitempty"`
-	States  int               `json:"states,omitempty"`
-	Enabled []string          `json:"enabled,omitempty"` // the actions that are allowed in State
-
-	// Read names the variables of State on which the failed conditions depend.
+	// Spec is the name of the module.
+	Spec string `json:"spec"`
+	// Line is the line of the event.
+	Line int `json:"line"`
+	// Event is the event's action with its arguments.
+	Event string `json:"event,omitempty"`
+	// Matched is the number of events before it.
+	Matched int `json:"matched"`
+	// Property is the property that is violated, if the specification allows the event.
+	Property string `json:"property,omitempty"`
+	// Summary says what is wrong with the line.
+	Summary string `json:"summary"`
+	// Reason says in one line which condition fails, with its values.
+	Reason string `json:"reason"`
+	// Harm explains that condition, as the field `harm` of a counterexample does.
+	Harm *models.Harm `json:"harm,omitempty"`
+	// State is the state before the event, or the one that violates the property. If several are possible, it is
+	// the one from which a step comes closest to the event.
+	State map[string]string `json:"state,omitempty"`
+	// States is the number of possible states.
+	States int `json:"states,omitempty"`
+	// Enabled lists the actions that are allowed in `state`.
+	Enabled []string `json:"enabled,omitempty"`
+	// Read lists the variables of `state` on which the failed conditions depend.
 	Read []string `json:"read,omitempty"`
 
 	// Steps are the last ones that lead to State, and Lines the lines of their events: 0 for a step without one.

@@ -1,44 +1,10 @@
 // Package faultfs injects faults into any vfs.FS. Its wrappers can be stacked.
 //
-// # Rules
-//
-// Each rule is one line of text:
+// A Rule selects disk calls, and gives them a fault. Each is one line of text, in the syntax
+// of docs/reference/faults.md#disk-rules:
 //
 //	fail-before op=sync label=purge.begin nth=2
-//	short-write label=journal path=p0/journal/*.log bytes=100
-//	sync-forget path=seg-*.log times=3
 //	bit-flip op=read path=p0/marker at=20 bit=3 times=0
-//
-// A rule is an action and any of these:
-//
-//	op=     create, rename, remove, mkdir, link, syncdir, write, sync, truncate,
-//	        open, read or list; default: every call that the action applies to
-//	label=  a prefix of the call's label; open, read and list have none
-//	path=   a pattern of path.Match; without a slash it is matched with the last
-//	        element alone. For rename and link, the target is matched
-//	nth=    which matching call is the first to get the fault; default 1
-//	times=  how many calls in a row get it; default 1, and 0 means all from then on
-//
-// Actions, and what the caller sees:
-//
-//	fail-before  an error; the call had no effect
-//	fail-after   an error; the call took effect anyway. A sync of a file or a
-//	             directory thus reports a failure although the data is durable
-//	no-space     vfs.ErrNoSpace from create, write, truncate, mkdir or link
-//	short-write  an error; the first bytes= bytes were written (default: half)
-//	sync-forget  an error from sync, once; the unsynced data will never be stable,
-//	             though it can be read until the power fails, and later syncs
-//	             through any handle succeed
-//	sync-evict   the same, and the data is gone from reads at once
-//	names-forget the same for syncdir: names that were changed and not synced will
-//	             never be durable, though they can be seen until the power fails
-//	drop-write   success; nothing was written
-//	misdirect    success; the data was written by= bytes further on (default 512)
-//	bit-flip     success; bit number bit= of byte at= (modulo the data's length) is
-//	             flipped. op=write corrupts the stored data; op=read corrupts
-//	             only the returned data
-//	stale-read   success; the read returns the contents from before the file's last
-//	             write. The length is current, so appended bytes read as zeros
 //
 // The first rule that is due applies, but every rule counts each call that it matches.
 package faultfs
@@ -54,19 +20,37 @@ import (
 // Action is the kind of fault that a rule injects into a disk call.
 type Action string
 
-// The faults that a rule can inject; the package comment describes each.
+// The faults that a rule can inject. docs/reference/faults.md shows the first paragraph of each comment.
 const (
-	FailBefore  Action = "fail-before"
-	FailAfter   Action = "fail-after"
-	NoSpace     Action = "no-space"
-	ShortWrite  Action = "short-write"
-	SyncForget  Action = "sync-forget"
-	SyncEvict   Action = "sync-evict"
+	// FailBefore fails any call, which then has no effect.
+	FailBefore Action = "fail-before"
+	// FailAfter fails a call that changes the disk, although the call has taken effect. An fsync of a file or a directory
+	// thus reports a failure when its data is durable.
+	FailAfter Action = "fail-after"
+	// NoSpace fails a `create`, `write`, `truncate`, `mkdir` or `link` as on a full disk.
+	//
+	// The error is vfs.ErrNoSpace.
+	NoSpace Action = "no-space"
+	// ShortWrite fails a write after its first `bytes=` bytes, by default half of them.
+	ShortWrite Action = "short-write"
+	// SyncForget fails the fsync of a file. The unsynced data never becomes durable, although it can be read until the power
+	// fails, and later fsyncs through any handle succeed.
+	SyncForget Action = "sync-forget"
+	// SyncEvict works like `sync-forget`, but reads lose the data at once.
+	SyncEvict Action = "sync-evict"
+	// NamesForget fails the fsync of a directory. The unsynced changes of its names never become durable, although they
+	// can be seen until the power fails.
 	NamesForget Action = "names-forget"
-	DropWrite   Action = "drop-write"
-	Misdirect   Action = "misdirect"
-	BitFlip     Action = "bit-flip"
-	StaleRead   Action = "stale-read"
+	// DropWrite lets a write succeed, but writes nothing.
+	DropWrite Action = "drop-write"
+	// Misdirect lets a write succeed, but puts the data `by=` bytes further on, by default 512.
+	Misdirect Action = "misdirect"
+	// BitFlip lets a call succeed, but flips bit number `bit=` of byte `at=`, modulo the length of the data. With `op=write`
+	// it corrupts the stored data, and with `op=read` only the returned data.
+	BitFlip Action = "bit-flip"
+	// StaleRead lets a read return the contents from before the file's last write. The length is current, so appended
+	// bytes read as zeros.
+	StaleRead Action = "stale-read"
 )
 
 // mutating lists the calls that change the disk. Each carries a vfs.Label that a rule can match.
@@ -87,7 +71,7 @@ var fits = map[Action][]string{
 	StaleRead:   {"read"},
 }
 
-// Actions lists all fault actions, in the order of the package comment.
+// Actions lists all fault actions.
 var Actions = []Action{FailBefore, FailAfter, NoSpace, ShortWrite, SyncForget, SyncEvict, NamesForget, DropWrite, Misdirect, BitFlip, StaleRead}
 
 // Rule says which disk calls get an injected fault, and which fault.

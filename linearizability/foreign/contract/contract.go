@@ -14,8 +14,8 @@ import (
 // Contract is what a kind of broker promises.
 type Contract struct {
 	Name    string
-	Systems string
-	Says    string // what a purge does under this contract, in one line
+	Systems string // those that follow it
+	Says    string // what a purge does under this contract; docs/reference/contracts.md shows it
 	Options []Option
 
 	// Assumed says that nobody has named the contract. A verdict must then hold under every contract that fits the history.
@@ -90,23 +90,23 @@ var (
 var Contracts = named([]Contract{
 	{
 		id:      operation.Restart,
-		Systems: "designs ordered and reset-record",
-		Says:    "messages and bookmarks go together, offsets restart at 0",
+		Systems: "purgelab's designs ordered and reset-record",
+		Says:    "removes the messages and the bookmarks, and offsets restart at 0",
 		Options: []Option{shortPolls, accepted, staleReads, retention},
 		base:    broker.Rules{Restarts: true},
 		strict:  true,
 	},
 	{
 		id:      operation.Continue,
-		Systems: "design advance",
-		Says:    "the start moves to the end, numbering and bookmarks stay",
+		Systems: "purgelab's design advance",
+		Says:    "moves the start to the end; offsets continue, and bookmarks stay",
 		Options: []Option{shortPolls, holes, staleReads, undoneCuts, lows, retention},
 		strict:  true,
 	},
 	{
 		id:      operation.NATS,
 		Systems: "NATS JetStream",
-		Says:    "messages up to a sampled end are removed, or those selected by subject, sequence or keep",
+		Says:    "removes all messages, or those that a subject, a sequence or a number to keep selects",
 		Options: []Option{shortPolls, staleReads, redelivery, lagging, retention},
 		base:    broker.Rules{Kind: broker.Stream},
 		needs:   []Option{lagging},
@@ -114,7 +114,7 @@ var Contracts = named([]Contract{
 	{
 		id:      operation.Pulsar,
 		Systems: "Pulsar",
-		Says:    "each cursor moves to the end, and closed ledgers may be removed",
+		Says:    "moves each subscription to the end, and may remove closed ledgers; with a key, it moves only that subscription",
 		Options: []Option{shortPolls, redelivery, retention},
 		base:    broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true, LateLimits: true},
 
@@ -123,14 +123,14 @@ var Contracts = named([]Contract{
 	{
 		id:      operation.RabbitMQ,
 		Systems: "RabbitMQ quorum queues",
-		Says:    "ready messages are removed, and unsettled deliveries stay",
+		Says:    "removes the ready and the returned messages, and leaves unsettled deliveries",
 		Options: []Option{shortPolls, prefetch, returnOrder, deliveryLimit, backlog, retention},
 		base:    broker.Rules{Kind: broker.Queue},
 	},
 	{
 		id:      operation.Kafka,
 		Systems: "Kafka, Redpanda, nisshi",
-		Says:    "the start moves to the high watermark, and the reply is the low watermark",
+		Says:    "is DeleteRecords at -1: it moves the start to the high watermark, and returns the low watermark",
 		Options: []Option{shortPolls, holes, staleReads, undoneCuts, awaitsOffsets, retention},
 		base: broker.Rules{
 			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, AwaitsReplication: true, LeaderOffsets: true,
@@ -143,7 +143,7 @@ var Contracts = named([]Contract{
 	{
 		id:      operation.Iggy,
 		Systems: "Iggy",
-		Says:    "messages and bookmarks go together, some time after the acknowledgement",
+		Says:    "removes the messages and the bookmarks some time after its acknowledgement, and offsets restart at 0",
 		Options: []Option{shortPolls, staleReads, retention},
 		base:    broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, UnboundedPolls: true, SplitAutoCommit: true},
 
@@ -152,7 +152,7 @@ var Contracts = named([]Contract{
 	{
 		id:       operation.Redis,
 		Systems:  "Redis and Valkey Streams",
-		Says:     "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
+		Says:     "is an XTRIM: it removes all messages, those below an ID, or all but the newest; consumers keep their place",
 		Options:  []Option{shortPolls, staleReads, redelivery, retention},
 		base:     broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true, LateLimits: true},
 		deletion: lifecycle.Behaviour{AutoCreates: true},

@@ -24,35 +24,51 @@ const (
 	messages  = operation.FieldPayloads | operation.FieldRecords
 )
 
+// synonymTable lists the names for each meaning. docs/reference/fields.md shows it.
+var synonymTable = []struct {
+	meaning synonym
+	names   string
+}{
+	{synonym{fields: positions}, "offset pos stream_seq stream_sequence"},
+	{synonym{fields: positions | operation.FieldSequence}, "seq"},
+	{synonym{fields: operation.FieldPosition}, "base_offset first_offset stored_offset low_watermark"},
+	{synonym{fields: operation.FieldAt}, "min_id cutoff"},
+	{synonym{fields: messages}, "payload messages msgs values"},
+	{synonym{fields: operation.FieldKey}, "consumer consumer_id group group_id subscription durable"},
+	{synonym{fields: operation.FieldMax}, "limit batch batch_size max_messages max_records"},
+	{synonym{fields: operation.FieldKeep}, "max_len"},
+	{synonym{fields: operation.FieldSubject}, "filter"},
+	{synonym{fields: operation.FieldCount}, "purged removed deleted message_count"},
+	{synonym{fields: operation.FieldIsolation}, "isolation"},
+	{synonym{fields: operation.FieldTransaction}, "txn txn_id tx_id"},
+	{synonym{fields: operation.FieldTombstone}, "is_tombstone"},
+	{synonym{fields: operation.FieldDedupID}, "dedup dedup_key deduplication_id idempotency_key nats_msg_id"},
+
+	{synonym{operation.FieldTransaction, true}, "tx transaction transactional"},
+	{synonym{operation.FieldTombstone, true}, "null_value value_null is_null delete_marker"},
+	{synonym{operation.FieldPosition, true}, "id message_id msg_id entry_id index lsn"},
+	{synonym{messages, true}, "message msg value data body entries items"},
+	{synonym{operation.FieldCode, true}, "error err error_code"},
+	{synonym{operation.FieldPosition | operation.FieldRecords, true}, "result reply response"},
+}
+
+// stems gives a doubtful meaning to any other name that contains one of the words. The first row that matches decides.
+var stems = []struct {
+	fields operation.Fields
+	words  []string
+}{
+	{positions, []string{"offset", "position", "seq"}},
+	{messages, []string{"payload", "records"}},
+	{operation.FieldIsolation, []string{"isolation", "readcommitted", "readuncommitted"}},
+	{operation.FieldTombstone, []string{"tombstone"}},
+}
+
 // synonyms is indexed by the result of squeeze.
 var synonyms = func() map[string]synonym {
 	index := map[string]synonym{}
-	for meaning, names := range map[synonym]string{
-		{fields: positions}:                           "offset pos stream_seq stream_sequence",
-		{fields: positions | operation.FieldSequence}: "seq",
-		{fields: operation.FieldPosition}:             "base_offset first_offset stored_offset low_watermark",
-		{fields: operation.FieldAt}:                   "min_id cutoff",
-		{fields: messages}:                            "payload messages msgs values",
-		{fields: operation.FieldKey}:                  "consumer consumer_id group group_id subscription durable",
-		{fields: operation.FieldMax}:                  "limit batch batch_size max_messages max_records",
-		{fields: operation.FieldKeep}:                 "max_len",
-		{fields: operation.FieldSubject}:              "filter",
-		{fields: operation.FieldCount}:                "purged removed deleted message_count",
-		{fields: operation.FieldIsolation}:            "isolation",
-		{fields: operation.FieldTransaction}:          "txn txn_id tx_id",
-		{fields: operation.FieldTombstone}:            "is_tombstone",
-		{fields: operation.FieldDedupID}:              "dedup dedup_key deduplication_id idempotency_key nats_msg_id",
-
-		{operation.FieldTransaction, true}: "tx transaction transactional",
-		{operation.FieldTombstone, true}:   "null_value value_null is_null delete_marker",
-		{operation.FieldPosition, true}:    "id message_id msg_id entry_id index lsn",
-		{messages, true}:                   "message msg value data body entries items",
-		{operation.FieldCode, true}:        "error err error_code",
-
-		{operation.FieldPosition | operation.FieldRecords, true}: "result reply response",
-	} {
-		for name := range strings.FieldsSeq(names) {
-			index[squeeze(name)] = meaning
+	for _, row := range synonymTable {
+		for name := range strings.FieldsSeq(row.names) {
+			index[squeeze(name)] = row.meaning
 		}
 	}
 	return index
@@ -66,19 +82,12 @@ func synonymOf(name string) synonym {
 	if s, ok := synonyms[name]; ok {
 		return s
 	}
-	contains := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) })
-	}
 	s := synonym{doubtful: true}
-	switch {
-	case contains("offset", "position", "seq"):
-		s.fields = positions
-	case contains("payload", "records"):
-		s.fields = messages
-	case contains("isolation", "readcommitted", "readuncommitted"):
-		s.fields = operation.FieldIsolation
-	case contains("tombstone"):
-		s.fields = operation.FieldTombstone
+	for _, stem := range stems {
+		if slices.ContainsFunc(stem.words, func(word string) bool { return strings.Contains(name, word) }) {
+			s.fields = stem.fields
+			break
+		}
 	}
 	if s.fields == 0 || slices.ContainsFunc(operation.FieldNames, func(known string) bool { return name != known && resembles(name, known) }) {
 		return synonym{} // IgnoreField reports a misspelling
@@ -236,15 +245,22 @@ func newRenames(synonymsByField map[string]string) Renames {
 	return r
 }
 
+// These are the synonyms of the columns of a table, of the fields of a JSON event, and of those of a record.
 var (
-	// ColumnNames are those of a table's header, and EventNames those of a JSON event.
-	ColumnNames = newRenames(map[string]string{
+	columnSynonyms = map[string]string{
 		"process": processNames, "f": functionNames, "partition": "partition_id", "outcome": "status",
 		"call":   "start start_time started begin invoke call_time",
 		"return": "end end_time finished finish complete return_time",
-	})
-	EventNames  = newRenames(map[string]string{"process": processNames, "f": functionNames, "partition": "partition_id", "time": "timestamp ts"})
-	recordNames = newRenames(map[string]string{"p": "payload value data body", "t": "timestamp ts time", "at": "position offset seq sequence"})
+	}
+	eventSynonyms  = map[string]string{"process": processNames, "f": functionNames, "partition": "partition_id", "time": "timestamp ts"}
+	recordSynonyms = map[string]string{"p": "payload value data body", "t": "timestamp ts time", "at": "position offset seq sequence"}
+)
+
+var (
+	// ColumnNames are those of a table's header, and EventNames those of a JSON event.
+	ColumnNames = newRenames(columnSynonyms)
+	EventNames  = newRenames(eventSynonyms)
+	recordNames = newRenames(recordSynonyms)
 )
 
 const (

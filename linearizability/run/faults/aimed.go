@@ -10,9 +10,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Aimed is the fault class that interrupts the steps of a purge, a recovery and a snapshot install.
-// As in swarm testing, each plan repeats only a few kinds of fault. The affected replica often becomes
-// the leader afterwards, because clients read only from the leader.
+// Aimed repeats up to three kinds of fault, mostly at the steps of a purge, a recovery or a snapshot install. The affected
+// replica often becomes the leader afterwards, because clients read only from the leader.
 const Aimed Class = "aimed"
 
 // Target describes the cluster for which DrawAimed plans, so that few faults wait for a step that

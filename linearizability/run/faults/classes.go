@@ -7,32 +7,33 @@ import "purgelab/impl/sim"
 // a hundred operations. Some crashes are set to happen at a given step of a purge. If that step is
 // not reached before a timeout, the crash happens at the next disk call instead.
 const (
-	// Retry loses replies, duplicates requests and drops proposals, so that purges are
-	// retried.
+	// Retry loses replies, duplicates requests and drops proposals, so that purges are retried.
 	Retry Class = "retry"
-	// LeaderChange partitions the leader until another replica is elected.
+	// LeaderChange cuts the leader off for long enough that another replica is elected.
 	LeaderChange Class = "leader-change"
-	// OneProcess crashes one process. The operating system's cache survives.
+	// OneProcess kills one process at a time, mostly at a step of a purge. The operating system's cache survives.
 	OneProcess Class = "process-crash"
-	// PowerOne cuts the power of one machine at a time. PowerMinority, PowerMajority and
-	// PowerAll cut that of several at the same instant.
-	PowerOne      Class = "power-one"
+	// PowerOne cuts the power of one machine at a time, mostly at a step of a purge.
+	PowerOne Class = "power-one"
+	// PowerMinority cuts the power of the largest minority at the same instant, such as two of five machines.
 	PowerMinority Class = "power-minority"
+	// PowerMajority cuts the power of the smallest majority at the same instant, such as two of three machines.
 	PowerMajority Class = "power-majority"
-	PowerAll      Class = "power-all"
-	// DirSync fails fsync on directories. SyncError fails it on files and loses the
-	// unsynced data.
-	DirSync   Class = "dirsync-failure"
+	// PowerAll cuts the power of all machines at the same instant.
+	PowerAll Class = "power-all"
+	// DirSync fails one or two fsyncs of a directory at a time, before or after they take effect.
+	DirSync Class = "dirsync-failure"
+	// SyncError fails one or two fsyncs of a file at a time, and loses the unsynced data.
 	SyncError Class = "sync-error"
-	// Damaged corrupts or tears a small durable record. A replica may respond by refusing
+	// Damaged corrupts or truncates a small metadata file, such as the purge marker. A replica may respond by refusing
 	// to serve.
 	Damaged Class = "damaged-record"
 	// Second crashes a replica during a purge, and again during its recovery.
 	Second Class = "second-crash"
 	// Topic crashes a replica between the purges of two partitions of a topic.
 	Topic Class = "topic-crash"
-	// Transfer makes a replica need a state transfer, and interrupts the transfer. It
-	// requires compaction.
+	// Transfer makes a replica need a snapshot, and interrupts the transfer. It requires journal compaction, which
+	// `--compact-ops` turns on.
 	Transfer Class = "transfer"
 )
 

@@ -6,8 +6,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Cleanup is the fault class that fails the disk calls that delete consumer offsets or record the
-// completion of a purge, and then cuts the power. It exposes code that ignores those errors.
+// Cleanup fails the disk calls that delete bookmarks or record the completion of a purge, and then cuts the power.
+// That exposes code which ignores those errors.
 const Cleanup Class = "cleanup"
 
 var cleanupSteps = []string{"purge.bookmark.unlink", "purge.bookmark.dirsync", "purge.gen", "purge.gen.dirsync"}

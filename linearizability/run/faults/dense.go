@@ -9,8 +9,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Dense is the fault class that repeats two or three kinds of short fault many times. It finds bugs
-// that need the same rare event twice, such as a second state transfer or leader change.
+// Dense repeats two or three kinds of short fault many times. It finds bugs that need the same rare event twice, such
+// as a second snapshot transfer or change of leader.
 const Dense Class = "dense"
 
 // repeated is a fault that recurs throughout a run under the fault class Dense. It holds the mean

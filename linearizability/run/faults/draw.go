@@ -7,17 +7,23 @@ import (
 	"purgelab/impl/sim"
 )
 
-// Class is a fault profile: it selects the kinds of fault that Draw generates.
+// Class is a fault profile: it selects the kinds of fault that Draw generates. docs/reference/faults.md shows the first
+// paragraph of each one's comment.
 type Class string
 
 const (
-	None     Class = "none"
-	Network  Class = "network"
-	Process  Class = "process"
+	// None injects no fault. It is the default of `run`.
+	None Class = "none"
+	// Network cuts replicas off from each other or from the clients, and loses, duplicates and delays messages.
+	Network Class = "network"
+	// Process kills processes, sometimes at a chosen disk call, and makes fsyncs slow.
+	Process Class = "process"
+	// PowerOff cuts the power of machines, sometimes at a chosen disk call or during an election, and makes fsyncs slow.
 	PowerOff Class = "power"
-	All      Class = "all"
-	// Elections only crashes leaders, makes candidates overlap, and cuts the power of
-	// voters while they sync their vote.
+	// All combines `network`, `process`, `power`, `elections` and `storage`.
+	All Class = "all"
+	// Elections cuts the power of the leader, delays messages so that candidates overlap, and cuts the power of
+	// a voter while it syncs its vote.
 	Elections Class = "elections"
 )
 

@@ -8,9 +8,8 @@ import (
 	"purgelab/impl/sim"
 )
 
-// Mixed is the fault class that overlays the plans of two other classes, so that, for example, all
-// machines lose power during a state transfer. It also adds crashes at the disk calls that a crash
-// at a random time seldom hits.
+// Mixed overlays the plans of two other profiles, so that, for example, all machines lose power during a snapshot
+// transfer. It also adds crashes at the disk calls that a crash at a random time seldom hits.
 const Mixed Class = "mixed"
 
 var mixable = []Class{All, All, Transfer, Transfer, PowerAll, PowerMajority, Memory, Storage, Second, Elections, LeaderChange, DirSync, SyncError, Damaged}

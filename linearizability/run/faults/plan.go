@@ -1,25 +1,10 @@
 // Package faults generates and injects fault plans. A plan is generated from a seed or
-// read from a JSON file, and Write and Parse round-trip it:
+// read from a JSON file, and Write and Parse round-trip it.
 //
-//	{
-//	  "network": {"loss": 0.01, "duplicate": 0.01, "slow": 0.02},
-//	  "faults": [
-//	    {"at": 120, "for": 400, "kind": "partition", "replicas": [0], "oneWay": "in"},
-//	    {"at": 600, "for": 250, "kind": "power-loss", "replicas": [1, 2, 3]},
-//	    {"at": 900, "for": 100, "kind": "crash-at", "replicas": [2], "label": "purge.", "call": 3, "after": true, "power": true},
-//	    {"at": 950, "for": 900, "kind": "disk-fault", "replicas": [0], "rule": "sync-forget label=journal nth=3"},
-//	    {"at": 999, "for": 500, "kind": "lie", "replicas": [3], "rule": "stale-read path=p0/gen-*/seg-*.log times=2"},
-//	    {"at": 999, "for": 500, "kind": "rot", "replicas": [1], "draw": 7, "live": true},
-//	    {"at": 2000, "for": 300, "kind": "foreign-disk", "replicas": [2], "whose": "cluster"},
-//	    {"at": 2000, "for": 900, "kind": "spoil-transfer", "transfers": {"chunk": 0.1, "manifest": 0.2, "late": 0.5}}
-//	  ]
-//	}
+// docs/reference/faults.md describes the format. Its tables are generated from the comments of the constants of Kind and
+// Class, and from those of the fields of Plan and Fault. Regenerate them with
 //
-// Times are simulated milliseconds. Replica 0 means the leader of partition 0 at the time
-// when the fault begins. The object network holds probabilities per message, and optionally
-// minDelay, maxDelay and slowDelay in microseconds. If the plan has an object shows, its
-// settings become the run's defaults. The table in table.go describes the kinds of fault, and
-// Fault describes their fields. Package transfer lists the labels of a snapshot's disk calls.
+//	go test ./linearizability/run/faults -run TestReference -update
 package faults
 
 import (
@@ -39,68 +24,81 @@ import (
 // Fault is one entry of a Plan, the fault schedule of a simulation: what goes wrong, when, for how
 // long and on which replicas.
 type Fault struct {
-	At   int64 `json:"at"`
-	For  int64 `json:"for"` // duration
-	Kind Kind  `json:"kind"`
-	// When, if not empty, delays the fault until a replica gives this cue, at or after At.
+	// At is the time at which the fault begins.
+	At int64 `json:"at"`
+	// For is the duration of the fault. For a crash, that is how long the machine stays down.
+	For int64 `json:"for"`
+	// Kind is the kind of fault. It is required.
+	Kind Kind `json:"kind"`
+	// When is a cue. The fault waits from `at` until some replica gives it.
 	When sim.Cue `json:"when,omitempty"`
-	// Replicas are the affected replicas; 0 is the leader.
+	// Replicas lists the replicas that the fault hits, which count from 1. The number 0 means the leader of partition 0
+	// when the fault begins, or replica 1 if there is no leader.
 	Replicas []int `json:"replicas,omitempty"`
-	// OneWay is the direction of a partition: "in" cuts messages to Replicas, "out" cuts
-	// messages from them, and empty cuts both.
+	// OneWay is the direction of a `partition` or an `isolate`: `in` cuts the messages to the listed replicas, and `out`
+	// those from them. By default both are cut.
 	OneWay string `json:"oneWay,omitempty"`
-	// Network configures a storm, and Transfers a spoil-transfer.
-	Network   *sim.Network `json:"network,omitempty"`
-	Transfers *sim.Spoil   `json:"transfers,omitempty"`
+	// Network is the network during a `storm`, which requires it.
+	Network *sim.Network `json:"network,omitempty"`
+	// Transfers holds the probabilities of a `spoil-transfer`, which requires it.
+	Transfers *sim.Spoil `json:"transfers,omitempty"`
 
-	// These fields configure crash-at. The first of Replicas crashes at its Call-th disk
-	// call whose label starts with Label, and the others go down with it. The crash comes
-	// before the call takes effect unless After is set, and is a power loss if Power is.
-	// Again, if not 0, crashes it once more at that call of its recovery. Within, if not
-	// 0, is a timeout after which any call triggers the crash.
-	//
-	// Crash-amid-topic and rot-at-rest use Power, and Within as a timeout that cancels them.
-	Label  string `json:"label,omitempty"`
-	Call   int    `json:"call,omitempty"`
-	After  bool   `json:"after,omitempty"`
-	Power  bool   `json:"power,omitempty"`
-	Again  int    `json:"again,omitempty"`
-	Within int64  `json:"within,omitempty"`
+	// Label is a prefix of the labels of the disk calls that a `crash-at` counts. By default every call counts.
+	Label string `json:"label,omitempty"`
+	// Call is the number of the counted call at which a `crash-at` strikes, from 1. That kind requires it.
+	Call int `json:"call,omitempty"`
+	// After lets that call take effect before the crash, if it is `true`.
+	After bool `json:"after,omitempty"`
+	// Power makes the crash of a `crash-at`, a `crash-amid-topic` or a `rot-at-rest` a power loss, if it is `true`.
+	Power bool `json:"power,omitempty"`
+	// Again is the number of a disk call of the recovery after a `crash-at`. The replica crashes once more at that call.
+	Again int `json:"again,omitempty"`
+	// Within is a timeout. After it, a `crash-at` strikes at the next disk call, whatever its label, and a `crash-amid-topic`
+	// or a `rot-at-rest` is cancelled.
+	Within int64 `json:"within,omitempty"`
 
-	// Trigger makes a pause wait until the replica has sent such a message.
+	// Trigger makes a `pause` wait until the replica has sent a message: `read-index` for a request to confirm its
+	// leadership, `entries` for log entries, or `transfer` for a part of a snapshot transfer.
 	Trigger sim.Trigger `json:"trigger,omitempty"`
 
-	// Rule configures a disk-fault or a lie, in the syntax of package faultfs.
+	// Rule is the disk rule of a `disk-fault` or a `lie`, which require it.
+	//
+	// Package faultfs parses it.
 	Rule string `json:"rule,omitempty"`
-	// Record is a file name pattern that restricts a rot to small records.
+	// Record is a pattern for the names of small metadata files, such as `marker` or `*`. A `rot` flips a bit of such a
+	// file, or cuts off its second half.
 	Record string `json:"record,omitempty"`
-	// Draw seeds the choices of a fault, such as the bytes or the file that it corrupts or removes. Live
-	// keeps the replica's process running; otherwise it is restarted.
+	// Draw is the seed of the fault's own choices, such as the byte or the file that it corrupts.
 	Draw uint64 `json:"draw,omitempty"`
-	Live bool   `json:"live,omitempty"`
-	// Whose is the origin of a foreign disk: another cluster, partition or replica.
+	// Live keeps the process running after a `rot`, `misdirect`, `flip-read`, `rot-plane-disk` or `rot-base`, if it is `true`.
+	// By default the process is restarted, so that its recovery meets the damage.
+	Live bool `json:"live,omitempty"`
+	// Whose is the owner of a `foreign-disk`, which requires it: another `cluster`, `partition` or `replica`.
 	Whose sim.Whose `json:"whose,omitempty"`
 }
 
 // Plan is the faults of one run.
 type Plan struct {
-	// Shows describes the failure that a stored plan reproduces. A run ignores it.
-	Shows   *Shows      `json:"shows,omitempty"`
+	// Shows describes the failure that a stored plan reproduces. Its settings become the defaults of the run.
+	Shows *Shows `json:"shows,omitempty"`
+	// Network is the network outside a `storm`.
 	Network sim.Network `json:"network"`
-	// RushOps, if not 0, is the number of requests that the parameter rushes divides into equal parts. The
+	// RushOps is the number of requests over which `--tune rushes` spreads its episodes evenly. The
 	// default is the length of the workload.
-	RushOps int     `json:"rushOps,omitempty"`
-	Faults  []Fault `json:"faults"`
+	RushOps int `json:"rushOps,omitempty"`
+	// Faults lists the faults. They may overlap.
+	Faults []Fault `json:"faults"`
 }
 
-// Shows is the expected result that is stored with a saved fault schedule. A simulation with that
-// schedule and the given Settings violates the listed Properties. Class says which set of faults,
-// such as network or power faults, the schedule belongs to.
+// Shows is the expected result that is stored with a saved fault schedule.
 type Shows struct {
-	Says       string   `json:"says"`
-	Class      Class    `json:"class"`
+	// Says is a description of the failure.
+	Says string `json:"says"`
+	// Class is the profile under which the guarantee matrix lists the failure.
+	Class Class `json:"class"`
+	// Properties lists the properties that the run violates.
 	Properties []string `json:"properties"`
-	// Settings has the form that run.json uses, without the defaults.
+	// Settings holds the settings of the run as `run.json` has them, without the defaults.
 	Settings json.RawMessage `json:"settings"`
 }
 

@@ -6,10 +6,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Rare is the fault class for the paths that the other classes seldom reach: paused processes, late intents, lost
-// fsyncs and files, torn writes, corruption while a new incarnation starts, and recoveries and installs that fail or
-// meet the leftovers of an earlier attempt. Each plan repeats one such fault, and sometimes one of the class Aimed.
-// Its plans may change between releases.
+// Rare repeats one fault that the other profiles seldom reach, and sometimes one of `aimed`: a paused process, late purge
+// intents, a lost fsync or segment file, a torn write, a slow store, corruption while a new incarnation starts, or a recovery
+// or install that fails or meets the leftovers of an earlier attempt. Its plans may change between releases.
 const Rare Class = "rare"
 
 // DrawRare is like DrawAimed for the class Rare.

@@ -7,9 +7,8 @@ import (
 	"purgelab/impl/sim"
 )
 
-// Memory is the fault class that mixes crashes with the loss of a machine's stored state: its
-// partition disk or metadata disk is replaced, corrupted or swapped with a foreign one. It suits
-// the designs in which a replica that lost its state can rejoin.
+// Memory makes a machine forget its state: the disk of its partitions or of the metadata plane is replaced, corrupted
+// or swapped with a foreign one. Crashes and network partitions come between those faults.
 const Memory Class = "memory"
 
 // stateLoss is a pseudo-kind that stands for any fault that destroys or replaces a machine's stored

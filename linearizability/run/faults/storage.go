@@ -10,8 +10,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Storage is the fault class in which disks fail, lose unsynced data and corrupt data. Process
-// crashes and power losses expose the damage.
+// Storage fails disk calls, loses unsynced data and corrupts synced data. Process crashes and power losses then
+// expose the damage.
 const Storage Class = "storage"
 
 // silent lists the disk faults that do damage without returning an error.

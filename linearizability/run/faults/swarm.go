@@ -6,9 +6,10 @@ import (
 	"purgelab/impl/sim"
 )
 
-// Swarm is the fault class that enables a random half of the kinds of fault in each plan, and a
-// random half of the kinds of operation in each workload. Two given kinds coincide more often when
-// few others are enabled (Groce et al., Swarm Testing, 2012).
+// Swarm enables a random half of the kinds of fault, and a random half of the kinds of request. Two given kinds
+// coincide more often when few others are enabled.
+//
+// See Groce et al., Swarm Testing, 2012.
 const Swarm Class = "swarm"
 
 // swarmGenerators create the faults for swarm testing, in which each run uses a random subset of

@@ -5,83 +5,88 @@ import (
 	"slices"
 )
 
-// Kind is a type of fault.
+// Kind is a type of fault. docs/reference/faults.md shows the comment of each.
 type Kind string
 
 const (
-	// Partition cuts the links between Replicas and all others, in one or both directions.
-	// Links within each side are unaffected.
+	// Partition cuts the links between the listed replicas and all others, in both directions or as `oneWay` says.
+	// Clients still reach every replica.
 	Partition Kind = "partition"
-	// Isolate cuts Replicas off from clients only.
+	// Isolate cuts the listed replicas off from the clients, in both directions or as `oneWay` says.
 	Isolate Kind = "isolate"
-	// Storm makes the network lose, duplicate and delay more messages.
+	// Storm replaces the plan's network with the fault's own `network`, which usually loses, duplicates and delays more messages.
 	Storm Kind = "storm"
-	// ProcessCrash and PowerLoss take Replicas down at the same instant, for the duration
-	// For.
+	// ProcessCrash kills the processes of the listed replicas at the same instant, and restarts them when the fault ends.
+	// Unsynced writes survive in the operating system's cache.
 	ProcessCrash Kind = "process-crash"
-	PowerLoss    Kind = "power-loss"
-	// CrashAt takes one replica down at a disk call.
+	// PowerLoss cuts the power of the listed replicas at the same instant, and restarts them when the fault ends.
+	// Unsynced writes may be lost.
+	PowerLoss Kind = "power-loss"
+	// CrashAt crashes the first listed replica at the disk call that `label` and `call` select. The other listed replicas
+	// go down with it, and all stay down for the fault's duration.
 	CrashAt Kind = "crash-at"
-	// CrashAmid takes one replica down when it has purged some partitions of a topic but
-	// not all.
+	// CrashAmid crashes the first listed replica when it has purged some partitions of a topic, but not all.
 	CrashAmid Kind = "crash-amid-topic"
-	// SlowDisk makes fsync slow.
+	// SlowDisk makes 30% of the fsyncs of every machine slow.
 	SlowDisk Kind = "slow-disk"
-	// DiskFault fails the disk calls of Replicas that match Rule.
+	// DiskFault fails the disk calls of the listed replicas that match `rule`.
 	DiskFault Kind = "disk-fault"
-	// Rot corrupts a byte that a replica has synced, or one of its small records if Record
-	// is set, and restarts its process. The replica must detect the corruption.
+	// Rot flips a bit of data that the replica has synced. With `record`, it damages a small metadata file instead.
+	// The replica must detect the corruption.
 	Rot Kind = "rot"
-	// Misdirect overwrites synced data with another synced write. FlipRead flips a bit in
-	// one read of synced data. Lie applies Rule to a replica's disk calls without
-	// returning an error.
+	// Misdirect overwrites synced data with the bytes of another synced write.
 	Misdirect Kind = "misdirect"
-	FlipRead  Kind = "flip-read"
-	Lie       Kind = "lie"
-	// ReplaceDisk takes one replica down and restarts it with an empty partition disk.
-	// LoseBase does that, within For, to the machine whose log is the base of a new
-	// incarnation, before any other has a copy. ForeignDisk gives a replica another
-	// replica's disk, and returns its own after For.
+	// FlipRead flips a bit in one read of synced data. The stored data stays intact.
+	FlipRead Kind = "flip-read"
+	// Lie damages the disk calls that match `rule`, and returns no error. The rule needs the action `drop-write`,
+	// `misdirect`, `bit-flip` or `stale-read`, and a `path` that begins with `p0/`.
+	Lie Kind = "lie"
+	// ReplaceDisk takes the replica's machine down, and restarts it with an empty disk for its partitions.
 	ReplaceDisk Kind = "replace-disk"
-	LoseBase    Kind = "lose-base"
+	// LoseBase waits for a new incarnation. It then empties the disk of the machine whose log that incarnation inherits,
+	// before any other machine has a copy.
+	LoseBase Kind = "lose-base"
+	// ForeignDisk gives the replica's machine a disk that belongs to the owner in `whose`, and returns its own disk when the
+	// fault ends. The replica must refuse the foreign disk without changing it.
 	ForeignDisk Kind = "foreign-disk"
-	// ReplacePlane takes one machine down and restarts it with an empty metadata disk.
-	// RotPlane corrupts a synced byte of its metadata journal, and restarts its process
-	// unless Live is set.
+	// ReplacePlane takes the replica's machine down, and restarts it with an empty disk for the metadata plane.
 	ReplacePlane Kind = "replace-plane-disk"
-	RotPlane     Kind = "rot-plane-disk"
-	// DropProposals makes one replica drop the proposals that it makes as leader.
+	// RotPlane corrupts a synced byte in that machine's journal of the metadata plane.
+	RotPlane Kind = "rot-plane-disk"
+	// DropProposals makes the replica drop the Raft proposals that it makes as leader.
 	DropProposals Kind = "drop-proposals"
-	// SpoilTransfer corrupts or delays the messages of state transfers.
+	// SpoilTransfer corrupts or delays the messages of snapshot transfers, with the probabilities in `transfers`.
 	SpoilTransfer Kind = "spoil-transfer"
-	// Elect transfers the leadership to one replica, as an operator would.
+	// Elect transfers the leadership to the replica, as an operator would.
 	Elect Kind = "elect"
-	// Pause stops the process of one replica's machine, at once or at Trigger, and lets it continue after For.
+	// Pause freezes the replica's process, as a long garbage collection would. The process misses its timers, and its
+	// sockets keep what arrives.
 	Pause Kind = "pause"
-	// DelayIntents keeps one replica from learning of purges, as if its copy of the metadata lagged.
+	// DelayIntents keeps the replica from learning of purges, as if its copy of the metadata lagged.
 	DelayIntents Kind = "delay-intents"
-	// RotBase corrupts, within For, a file of a machine that is copying the base of a new incarnation,
-	// and restarts its process unless Live is set.
+	// RotBase waits for a new incarnation. It then corrupts a file of a machine that is copying the inherited log.
 	RotBase Kind = "rot-base"
-	// LoseMessages takes one replica down, and removes one of its segment files or empties its store.
+	// LoseMessages kills the replica's process, and removes one of its segment files or empties its store.
 	LoseMessages Kind = "lose-messages"
-	// SlowStore delays some calls to one replica's message store, so that later calls overtake them.
+	// SlowStore delays some calls to the replica's store, so that later calls overtake them.
 	SlowStore Kind = "slow-store"
-	// RotAtRest shuts one replica's machine down in order, and damages any one file: it flips a bit, zeroes a sector,
-	// truncates or removes the file, or puts an older copy in its place. With Within, it instead waits that long for the
-	// machine to be idle for a second, and crashes it.
+	// RotAtRest shuts the replica's machine down cleanly, and damages one of its files: it flips a bit, zeroes a sector,
+	// truncates or removes the file, or puts an older copy in its place. With `within`, it instead waits until the
+	// machine has been idle for a second, and crashes it.
 	RotAtRest Kind = "rot-at-rest"
-	// Seal ends the incarnation of every partition, as an operator would. The next must begin without a loss that no other
-	// fault explains. It takes effect only in the designs ordered and advance, under a replicated policy or with repairs.
+	// Seal ends the incarnation of every partition, as an operator would. The next incarnation must begin, and lose nothing
+	// that no other fault explains. The fault has no `for`. It takes effect only in the designs `ordered` and `advance`,
+	// under a replicated policy or with `--tune repairs`.
 	Seal Kind = "seal"
-	// Trials recovers and seals copies of one replica's disk, after a power loss and other failures. It does so at once, and
-	// within For whenever the replica shows a feature that is new to the run, or any replica makes a rare disk call. A run makes
-	// no other trials before the first.
+	// Trials recovers and seals copies of the replica's disk, after a power loss and other failures. It does so at once, and
+	// again whenever the replica shows a feature that is new to the run, or any replica makes a rare disk call. A run with
+	// such a fault makes no other trial recovery before it.
 	Trials Kind = "trials"
-	// StopRequests ends the workload. The cluster must then answer the open requests and come to rest without further ones.
+	// StopRequests ends the workload. The cluster must answer the open requests, and catch up without a further write.
+	// The fault has no `for`.
 	StopRequests Kind = "stop-requests"
-	// Reseed lets Draw determine the rest of the run's delays, power losses and last phases. It takes effect even after the
-	// faults have ended.
+	// Reseed lets `draw` determine the delays, the power losses and the last phases of the rest of the run. It has no `for`,
+	// and takes effect even after the faults have ended.
 	Reseed Kind = "reseed"
 )
 
@@ -117,7 +122,7 @@ const (
 
 // table has the kinds of fault, in the order in which reports print them.
 //
-// A new fault needs only a constant and a row, as intents.go shows. Plan files, counters and pages read the row, and
+// A new fault needs only a constant with a comment and a row, as intents.go shows. Plan files, counters and pages read the row, and
 // its generator joins the profile Rare, and so the default sweep. If the cluster cannot produce the effect yet, add a
 // method to sim.Faults with a random generator of its own, so that existing seeds keep their runs.
 var table = []kind{

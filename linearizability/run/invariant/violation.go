@@ -10,42 +10,54 @@ import (
 	"purgelab/model/op"
 )
 
-// Violation is one violation of a property. A field that does not apply is zero.
+// Violation is one violation of a property. A field that does not apply is zero. docs/reference/fields.md shows the first
+// paragraph of each field's comment.
 type Violation struct {
-	Property  string       `json:"property"`
-	At        int64        `json:"at"` // simulated milliseconds
-	Replica   int          `json:"replica,omitempty"`
+	// Property is the property that is violated.
+	Property string `json:"property"`
+	// At is the time of the violation, in simulated milliseconds.
+	At int64 `json:"at"`
+	// Replica is the replica that shows the violation.
+	Replica int `json:"replica,omitempty"`
+	// Partition is the partition that shows it.
 	Partition op.Partition `json:"partition"`
-	Text      string       `json:"text"`
-	// Cluster is set if neither one replica nor a reply to a client shows the violation.
+	// Text is the message that the terminal shows.
+	Text string `json:"text"`
+	// Cluster is `true` if neither one replica nor a reply to a client shows the violation.
 	Cluster bool `json:"cluster,omitempty"`
 
-	// Check names the check that failed, as in "stale-read". A property has several, and a search of the
-	// source for the name finds the check.
+	// Check is the name of the check that failed, such as `stale-read`. A property has several checks.
+	//
+	// A search of the source for the name finds the check.
 	Check string `json:"check,omitempty"`
 	// Action is the replica's step at which the check failed, by its name in a trace.
 	Action observe.Action `json:"action,omitempty"`
-	// Op is the op that the violation concerns, and OtherOp the one that it was compared with. They
-	// belong to the log of the metadata plane if Plane is set.
-	Op      op.Number `json:"op,omitempty"`
+	// Op is the op that the violation concerns.
+	Op op.Number `json:"op,omitempty"`
+	// OtherOp is the op with which `op` was compared.
 	OtherOp op.Number `json:"otherOp,omitempty"`
-	Plane   bool      `json:"plane,omitempty"`
+	// Plane is `true` if those ops belong to the log of the metadata plane.
+	Plane bool `json:"plane,omitempty"`
 	// Generation is the latest generation that the violation concerns.
 	Generation op.Generation `json:"generation,omitempty"`
-	Request    string        `json:"request,omitempty"`
-	// Expected is the value or the bound that the check required, and Actual what it found.
+	// Request is the request that the violation concerns.
+	Request string `json:"request,omitempty"`
+	// Expected is the value or the bound that the check required.
 	Expected string `json:"expected,omitempty"`
-	Actual   string `json:"actual,omitempty"`
+	// Actual is the value that the check found.
+	Actual string `json:"actual,omitempty"`
 	// Error is the replica's error behind the violation.
 	Error string `json:"error,omitempty"`
-	// Fault, which is set only with Error, is the last injected fault that hit a disk call of the replica.
+	// Fault is the last injected fault that hit a disk call of the replica. It appears only with `error`.
 	Fault string `json:"fault,omitempty"`
 	// Trial is the failure that a copy of the replica's disk suffered, if a trial recovery shows the violation.
 	Trial string `json:"trial,omitempty"`
-	// Final is set if the run ended because a replica stopped, or the cluster made no progress. Text then names
-	// the replica and the partition, if any.
+	// Final is `true` if the run ended because a replica stopped, or because the cluster made no progress. `text` then names
+	// the replica and the partition, if there are any.
 	Final bool `json:"final,omitempty"`
-	// Cause is the name of the element of Causes that explains the violation, or "" if it is unexpected.
+	// Cause is the name of the cause that makes the violation expected. An unexpected violation has none.
+	//
+	// It names an element of Causes.
 	Cause string `json:"cause,omitempty"`
 }
 

@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -160,11 +161,11 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// TestDocumented: docs/simulation.md explains every step, and the example of docs/verify.md plays.
+// TestDocumented: docs/simulation.md explains every header field and step, and the example of docs/verify.md plays.
 func TestDocumented(t *testing.T) {
 	doc, err := os.ReadFile("../../../docs/simulation.md")
 	require.NoError(t, err)
-	for _, name := range verbNames() {
+	for _, name := range slices.Concat(headerFields, verbNames()) {
 		require.Regexp(t, "(?m)^\\| (`[^|]*`, )*`"+name+"[ `]", string(doc))
 	}
 	guide, err := os.ReadFile("../../../docs/verify.md")

@@ -1,23 +1,11 @@
 // Package proof proves the theorems of a TLA+ module by induction, for every size.
 //
 // SANY parses the module, package smt turns its theorems into obligations, and Z3 decides
-// them. docs/spec.md describes the form that a module must have, and docs/verify.md what a
-// proof assumes.
+// them. docs/spec.md describes the form that a module must have and the operators that it may
+// use, and docs/verify.md what a proof assumes.
 //
 // An obligation is proved only if Z3 answers "unsat" to its negation. A contradictory premise
 // would prove anything, so each step must also be shown to be possible.
-//
-// # Supported operators
-//
-//	logic               /\ \/ ~ => <=> = #, IF, LET, bounded \A and \E, primes, UNCHANGED
-//	integers            + - < <= > >= .., Nat, Int
-//	sets                {a, b}, {x \in S : p}, \in \notin \subseteq \cup \cap \, SUBSET, BOOLEAN
-//	functions, records  constructors, f[x], r.a, DOMAIN, EXCEPT with @, [S -> T], [a : S]
-//	sequences           <<a, b>>, Len, Append, SubSeq, Seq
-//
-// Bound variables, keys and the members of a set in the state must be integers, Booleans, strings or
-// records of them. Each step must also prove that it applies functions only inside their domains, and
-// assigns each variable before reading it, from left to right.
 package proof
 
 import (

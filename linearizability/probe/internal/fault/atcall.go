@@ -34,23 +34,27 @@ const atCallNeeds = DataDirectory | Disk | FUSE | Script
 var (
 	KillCall = &Fault{
 		Name: "kill-call", Verb: "kill-call", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, KeepsData: true,
+		Says:   "The node gets SIGKILL just before one file system call.",
 		Report: Report{"Arrange to kill {} with SIGKILL just before {call}.", startAgain, adapter.Manual},
 		begin:  watchCalls(true, nil),
 	}
 	PowerCall = &Fault{
 		Name: "power-call", Verb: "power-call", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, NamesState: true, Simpler: KillCall,
+		Says:   "The node loses power just before one file system call.",
 		Report: Report{"Arrange to cut the power of {} just before {call}.", startAgain, adapter.Manual},
 		begin:  watchCalls(true, losePower),
 	}
 	// ErrorCall ends with a restart, because a node may exit or refuse requests after an I/O error.
 	ErrorCall = &Fault{
 		Name: "error-call", Verb: "error-call", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, FailsCall: true,
+		Says:   "One file system call fails. The node may then exit or refuse requests, so the probe restarts it afterwards.",
 		Report: Report{"On {}, make {call} fail once, with {failure}.", "Kill {} with SIGKILL, {reboot}start it again on the same data", adapter.Manual},
 		begin:  watchCalls(false, nil),
 	}
 	// TraceCalls breaks nothing. It lists the calls that the others can hit.
 	TraceCalls = &Fault{
 		Name: "trace-calls", Verb: "trace-calls", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, KeepsData: true, Traces: true,
+		Says:   "It breaks nothing, and lists the file system calls that the other faults can hit.",
 		Report: Report{"Record the calls of {}.", "Stop recording", adapter.Manual},
 		begin:  watchCalls(false, nil),
 	}

@@ -19,6 +19,7 @@ const commandTimeout = 2 * time.Minute
 // Command runs the user's --fault-command, and heals with --heal-command.
 var Command = &Fault{
 	Name: "command", Verb: "command", Needs: UserCommand, Stops: true, Delays: true,
+	Says:   "The probe runs your `--fault-command`, and later your `--heal-command`.",
 	Report: Report{"Run the fault command.", "Run the heal command, if there is one", adapter.Manual},
 	random: schedule{hold: func(stop context.Context, n *Nemesis) {
 		if n.HealCommand != "" {

@@ -12,6 +12,7 @@ var mostlyLeader = []Role{Leader, Leader, Follower}
 // Pause suspends a process.
 var Pause = &Fault{
 	Name: "pause", Verb: "pause", Roles: anyRole, Delays: true, suspends: true,
+	Says:   "One node gets SIGSTOP, and later SIGCONT.",
 	Report: Report{"Pause {} with SIGSTOP.", "Resume {} with SIGCONT", adapter.Suspend},
 	random: schedule{roles: mostlyLeader, aims: anyWrite, hold: holdLong},
 	begin: func(_ context.Context, n *Nemesis, a *active) error {
@@ -29,6 +30,7 @@ var Pause = &Fault{
 var Partition = &Fault{
 	Name: "partition", Verb: "partition", Needs: Cluster | Proxy, Roles: []Role{Leader, Follower}, Delays: true,
 	Remedy: "the nodes must reach each other through the probe, at the addresses in {peers}",
+	Says:   "A proxy holds back one node's traffic with its peers, but not with clients.",
 	Report: Report{"Hold back the traffic between {} and the other nodes.", "Let that traffic pass again", adapter.Manual},
 	random: schedule{roles: mostlyLeader, aims: anyWrite, hold: holdLong},
 	begin: func(_ context.Context, n *Nemesis, a *active) error {

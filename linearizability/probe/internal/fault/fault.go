@@ -2,7 +2,7 @@
 //
 // A Fault is one value: its name, what it needs, how it begins and heals, and how a script and a bug
 // report spell it. Other packages read those fields and do not test for names. To add a fault, define it
-// in a file of its own, and list it in table.go and in docs/probe.md.
+// in a file of its own, and list it in table.go.
 //
 // A Nemesis injects one fault at a time for one topic. A Group does so for many topics of one broker.
 package fault
@@ -46,7 +46,9 @@ type Fault struct {
 	// Name is the value of --faults. Verb is the step of a script, which faults share if they differ only
 	// in their choice of nodes and timing.
 	Name, Verb string
-	Needs      Need
+	// Says describes the fault in the manual.
+	Says  string
+	Needs Need
 	// Feature, if not empty, is the kind of request that the fault interrupts.
 	Feature operation.Feature
 	// Roles lists the arguments that the step takes. It is empty if the fault chooses no node.
@@ -112,9 +114,9 @@ var anyWrite = []traffic.Aim{traffic.AnyWrite}
 // KeepsDown reports whether the fault's nodes are down until it is healed.
 func (f *Fault) KeepsDown() bool { return f.Stops && !f.Delays && f.Needs&FUSE == 0 }
 
-// variant returns a fault that has f's step, but another name and schedule.
-func (f Fault) variant(name string, random schedule) *Fault {
-	f.Name, f.random = name, random
+// variant returns a fault that has f's step, but another name, description and schedule.
+func (f Fault) variant(name, says string, random schedule) *Fault {
+	f.Name, f.Says, f.random = name, says, random
 	return &f
 }
 

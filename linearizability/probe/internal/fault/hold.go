@@ -24,6 +24,7 @@ const (
 // Nemesis.Hold injects it.
 var HoldCall = &Fault{
 	Name: "hold-call", Verb: "hold-call", Needs: atCallNeeds, Roles: anyRole, Delays: true, AtCall: true, Holds: true, KeepsData: true,
+	Says: "One file system call waits while the next requests run on another connection.",
 	Report: Report{
 		"Arrange to suspend the thread of {} {when} {call}. Send the next request, and go on with another connection once it has stopped there.",
 		"Let that thread continue", adapter.Manual,

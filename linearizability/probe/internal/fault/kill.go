@@ -23,22 +23,27 @@ var kill = Fault{
 
 // The faults that end processes with a signal.
 var (
-	Kill         = kill.variant("kill", schedule{oneOf: []*Fault{KillOne, KillLeader, KillAll, KillPurge}})
-	KillOne      = kill.variant("kill-one", schedule{roles: []Role{Leader, Follower, Follower}, aims: anyWrite, hold: holdIfServing})
-	KillLeader   = kill.variant("kill-leader", schedule{roles: []Role{Leader}, aims: anyWrite, hold: holdIfServing})
-	KillAll      = kill.variant("kill-all", schedule{roles: []Role{All}, aims: anyWrite})
-	KillPurge    = killAt("kill-purge", traffic.AtPurge, "")
-	KillBookmark = killAt("kill-bookmark", traffic.AtBookmark, operation.FeatureBookmarks)
+	Kill = kill.variant("kill", "It is a random one of `kill-one`, `kill-leader`, `kill-all` and `kill-purge`.",
+		schedule{oneOf: []*Fault{KillOne, KillLeader, KillAll, KillPurge}})
+	KillOne = kill.variant("kill-one", "One node gets SIGKILL while a write is in flight.",
+		schedule{roles: []Role{Leader, Follower, Follower}, aims: anyWrite, hold: holdIfServing})
+	KillLeader = kill.variant("kill-leader", "The leader gets SIGKILL while a write is in flight.",
+		schedule{roles: []Role{Leader}, aims: anyWrite, hold: holdIfServing})
+	KillAll = kill.variant("kill-all", "All nodes get SIGKILL while a write is in flight.",
+		schedule{roles: []Role{All}, aims: anyWrite})
+	KillPurge    = killAt("kill-purge", "a purge", traffic.AtPurge, "")
+	KillBookmark = killAt("kill-bookmark", "a change of a bookmark", traffic.AtBookmark, operation.FeatureBookmarks)
 
-	// Lag keeps a follower down for some purges and a snapshot, and then makes it the leader.
 	Lag = func() *Fault {
-		f := kill.variant("lag", lagging)
+		f := kill.variant("lag", "A follower is down while the others take some purges and a snapshot. It is then made the leader.", lagging)
 		f.Needs = Cluster
 		return f
 	}()
 
 	Restart = &Fault{
 		Name: "restart", Verb: "restart", Roles: anyRole, Stops: true, Resembles: Kill, begin: stopWith(syscall.SIGTERM),
+		Says: "The leader or all nodes get SIGTERM. A node fails the probe if it aborts, or if it hangs for 30 s before any peer stops. " +
+			"The exit code 1 gets a warning.",
 		Report: Report{"Stop {} with SIGTERM.", startAgain, adapter.Terminate},
 		random: schedule{roles: []Role{All, Leader}},
 	}
@@ -46,8 +51,9 @@ var (
 
 var lagging = schedule{roles: []Role{Follower}, aims: anyWrite, hold: holdForPurges, lags: true}
 
-func killAt(name string, aim traffic.Aim, feature operation.Feature) *Fault {
-	f := kill.variant(name, schedule{roles: []Role{All, Leader}, aims: []traffic.Aim{aim}, hold: holdIfServing})
+func killAt(name, request string, aim traffic.Aim, feature operation.Feature) *Fault {
+	says := "The leader or all nodes get SIGKILL while " + request + " is in flight."
+	f := kill.variant(name, says, schedule{roles: []Role{All, Leader}, aims: []traffic.Aim{aim}, hold: holdIfServing})
 	f.Feature, f.OneTopic = feature, true
 	return f
 }

@@ -18,6 +18,7 @@ var oftenPurge = []traffic.Aim{traffic.AtPurge, traffic.AnyWrite}
 // Power kills nodes, whose disks then lose the changes that were not fsynced.
 var Power = &Fault{
 	Name: "power", Verb: "power", Needs: DataDirectory | Disk, Roles: anyRole, Stops: true, Crashes: true, NamesState: true, Simpler: Kill,
+	Says:   "All nodes get SIGKILL, and their disks lose unsynced changes.",
 	Report: Report{"Cut the power of {}.", startAgain, adapter.Manual},
 	random: schedule{roles: []Role{All}, aims: oftenPurge},
 	begin: func(ctx context.Context, n *Nemesis, a *active) error {
@@ -30,14 +31,16 @@ var Power = &Fault{
 	},
 }
 
-// PowerOne cuts the power of one node.
-var PowerOne = Power.variant("power-one", schedule{roles: mostlyLeader, aims: oftenPurge, hold: holdIfServing})
+// PowerOne is Power for a single node.
+var PowerOne = Power.variant("power-one", "One node gets SIGKILL, and its disk loses unsynced changes.",
+	schedule{roles: mostlyLeader, aims: oftenPurge, hold: holdIfServing})
 
 // FsyncError fails every fsync, and ends with a power loss that drops the writes concerned. A node may
 // have stopped by itself before, which is a correct response to the error.
 var FsyncError = &Fault{
 	Name: "fsync-error", Verb: "fsync-error", Needs: DataDirectory | Disk | FUSE, Roles: anyRole, Stops: true, OneTopic: true, Simpler: Power,
 	Remedy: "the server must fsync its files in {data}",
+	Says:   "Every fsync of one node fails for a while, and then the node loses power.",
 	Report: Report{"Make every fsync of {} fail with EIO.", "Cut the power of {}, let fsyncs succeed, start it again on the same data", adapter.Manual},
 	random: schedule{roles: mostlyLeader, aims: anyWrite, hold: holdForInterval},
 	begin: func(_ context.Context, n *Nemesis, a *active) error {

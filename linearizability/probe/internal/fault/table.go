@@ -6,7 +6,8 @@ import (
 )
 
 // Table lists every fault, in the order of the command's help. Options, scripts, shrinking and bug reports read
-// the fields of each. Define a new fault in a file of its own, and list it here and in docs/probe.md.
+// the fields of each. Define a new fault in a file of its own, and list it here.
+// TestReference -update then adds it to docs/reference/faults.md.
 var Table = []*Fault{
 	Kill, KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Restart, Pause, Partition, Power, PowerOne, FsyncError,
 	ErrorCall, KillCall, PowerCall, HoldCall, TraceCalls, Lag, Wipe, Command,
