@@ -22,6 +22,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -127,7 +128,7 @@ func Total(partitions []Result) verdict.Result {
 		}
 	}
 	if replies == 0 && total.Verdict == verdict.Pass {
-		return verdict.Result{Property: Property, Reason: "the history has no reply that can be checked"}
+		return verdict.LeftUndecided(Property, undecided.NoReply.Because("the history has no reply that can be checked"))
 	}
 	return total
 }

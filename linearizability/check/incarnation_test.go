@@ -244,5 +244,5 @@ func TestExcerptWithoutADiscardedIncarnation(t *testing.T) {
 	text := script(t, "in 2\nappend c@i2:g0:1\nbegin i3:g0 0 2 i1:g0:2 synced")
 	ops := parse(t, text)
 	rules := model.PartitionOf(model.Semantics{}, ops).Rules
-	require.Contains(t, problem.New(broker.Contiguous.Weaken(rules, ops)).Unsupported, "that a forced one discards")
+	require.Contains(t, problem.New(broker.Contiguous.Weaken(rules, ops)).Unsupported.String(), "that a forced one discards")
 }

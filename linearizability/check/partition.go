@@ -30,7 +30,7 @@ func Partition(ctx context.Context, p *problem.Partition, allowances []broker.Al
 	defer cancel()
 	d := o.decide(ctx, p, allowances, ReplayLimit)
 	if d.Verdict == verdict.Pass {
-		if d.Reason = linearize.Vacuous(ctx, p, &d); d.Reason != "" {
+		if d.Reason = linearize.Vacuous(ctx, p, &d); d.Reason != nil {
 			d.Verdict, d.Checker = verdict.Undecided, ""
 		}
 	}

@@ -30,7 +30,7 @@ func (r *Result) Add(v Violation) {
 		return
 	}
 	r.Verdict, r.Reason, r.Shown, r.Line = verdict.Fail, v.Reason, v.Shown, v.Shown[len(v.Shown)-1].Line
-	r.Class, r.Promise = v.Class, v.Promise
+	r.Class, r.Promise, r.ReasonName = v.Class, v.Promise, ""
 	if v.Class != "" {
 		for _, s := range v.Shown {
 			r.Quoted = append(r.Quoted, s.String())

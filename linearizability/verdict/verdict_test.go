@@ -27,7 +27,7 @@ func TestWorst(t *testing.T) {
 
 func TestJSON(t *testing.T) {
 	shown := Shown{Line: 3, Process: 1, Call: 5, Request: "poll", Answer: "nothing"}
-	r := Result{Fail, "NoFreshLoss", "m7 is gone", []Shown{shown}}
+	r := Result{Verdict: Fail, Property: "NoFreshLoss", Reason: "m7 is gone", Shown: []Shown{shown}}
 	b, err := json.Marshal(r)
 	require.NoError(t, err)
 	require.JSONEq(t, `{"verdict":"fail","property":"NoFreshLoss","reason":"m7 is gone","shown":[{"line":3,"process":1,"call":5,"request":"poll","answer":"nothing"}]}`, string(b))

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"purgelab/linearizability/internal/lifecycle"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -56,17 +57,17 @@ type accountant struct {
 	missing *operation.Op
 }
 
-// account returns the tallies of a partition, and the reason why they prevent a pass, or "".
-func (t *topology) account(part []operation.Op, anyRetention bool) (Account, string) {
+// account returns the tallies of a partition, and the reason why they prevent a pass, or nil.
+func (t *topology) account(part []operation.Op, anyRetention bool) (Account, *undecided.Reason) {
 	a := &accountant{topology: t, ops: part, life: t.lives[part[0].Partition], anyRetention: anyRetention}
 	a.findRemovals()
 	a.tallyRecords()
 	a.tallyUnreplicated()
 	a.tallyCommits()
 	if a.missing == nil {
-		return a.Account, ""
+		return a.Account, nil
 	}
-	return a.Account, fmt.Sprintf("%s was acknowledged and not read back, and no removal explains that (%s)", t.quote(a.missing), &a.Account)
+	return a.Account, undecided.NotReadBack.Because("%s was acknowledged and not read back, and no removal explains that (%s)", t.quote(a.missing), &a.Account)
 }
 
 func (a *accountant) findRemovals() {

@@ -6,6 +6,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker/problem"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -29,7 +30,9 @@ const repeatedFailures, minFaultFree = 3, 2
 // rule is one way in which a streak shows that the broker makes no progress.
 type rule struct {
 	verdict verdict.Verdict
-	scopes  []scope
+	// name is that of the reason, if the verdict is Undecided.
+	name   undecided.Name
+	scopes []scope
 	// find returns nil if the rule does not apply.
 	find func(*progress, *streak) *finding
 	word func(*progress, *finding) string
@@ -37,16 +40,16 @@ type rule struct {
 
 // availabilityRules lists the rules, the strictest first. The comment of each function gives the reason for its rule.
 var availabilityRules = []rule{
-	{verdict.Fail, []scope{ofShape}, (*progress).removalsFailBetweenAppends, (*progress).wordFailedRemovals},
-	{verdict.Fail, []scope{ofShape, ofSession, ofRequest}, (*progress).errorsLastToTheEnd, (*progress).wordLastingErrors},
-	{verdict.Undecided, []scope{ofShape, ofSession, ofPartition}, (*progress).finalContentsUnknown, (*progress).wordUnknownContents},
-	{verdict.Undecided, []scope{ofShape, ofSession, ofPartition}, (*progress).lastAppendUnread, (*progress).wordUnreadAppend},
-	{verdict.Undecided, []scope{ofShape, ofSession, ofPartition}, (*progress).failuresLastToTheEnd, (*progress).wordLastingFailures},
-	{verdict.Undecided, []scope{ofSession, ofPartition}, (*progress).requestNeverReturns, (*progress).wordPendingRequest},
-	{verdict.Undecided, []scope{ofOffset}, (*progress).recordUnreadable, (*progress).wordUnreadableRecord},
-	{verdict.Undecided, []scope{ofRequest}, (*progress).oneRequestKeepsFailing, (*progress).wordLastingFailures},
-	{verdict.Undecided, []scope{ofShape, ofRequest}, (*progress).errorsLastToTheDeletion, (*progress).wordErrorsBeforeDeletion},
-	{verdict.Pass, []scope{ofShape, ofSession, ofPartition, ofRequest}, (*progress).staysUnserved, (*progress).wordUnserved},
+	{verdict.Fail, "", []scope{ofShape}, (*progress).removalsFailBetweenAppends, (*progress).wordFailedRemovals},
+	{verdict.Fail, "", []scope{ofShape, ofSession, ofRequest}, (*progress).errorsLastToTheEnd, (*progress).wordLastingErrors},
+	{verdict.Undecided, undecided.FinalReadFailed, []scope{ofShape, ofSession, ofPartition}, (*progress).finalContentsUnknown, (*progress).wordUnknownContents},
+	{verdict.Undecided, undecided.MessageNotServed, []scope{ofShape, ofSession, ofPartition}, (*progress).lastAppendUnread, (*progress).wordUnreadAppend},
+	{verdict.Undecided, undecided.FailuresLast, []scope{ofShape, ofSession, ofPartition}, (*progress).failuresLastToTheEnd, (*progress).wordLastingFailures},
+	{verdict.Undecided, undecided.NeverReturned, []scope{ofSession, ofPartition}, (*progress).requestNeverReturns, (*progress).wordPendingRequest},
+	{verdict.Undecided, undecided.MessageNotServed, []scope{ofOffset}, (*progress).recordUnreadable, (*progress).wordUnreadableRecord},
+	{verdict.Undecided, undecided.FailuresLast, []scope{ofRequest}, (*progress).oneRequestKeepsFailing, (*progress).wordLastingFailures},
+	{verdict.Undecided, undecided.FailuresLast, []scope{ofShape, ofRequest}, (*progress).errorsLastToTheDeletion, (*progress).wordErrorsBeforeDeletion},
+	{verdict.Pass, "", []scope{ofShape, ofSession, ofPartition, ofRequest}, (*progress).staysUnserved, (*progress).wordUnserved},
 }
 
 // finding is what a rule has found in a streak.

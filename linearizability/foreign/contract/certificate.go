@@ -2,9 +2,9 @@ package contract
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -58,7 +59,8 @@ func (c *Contract) VerifyCertificate(ctx context.Context, h *History, from io.Re
 	// An order proves a pass under one reading only, and says nothing about what a recording lacks.
 	report, err := c.Judge(ctx, h, Options{})
 	if err == nil && report.Total.Verdict != verdict.Pass {
-		r = verdict.Result{Property: check.Property, Reason: report.Total.Reason}
+		name := cmp.Or(report.Total.ReasonName, undecided.InvalidCertificate) // a failure has none
+		r = verdict.LeftUndecided(check.Property, name.Because("%s", report.Total.Reason))
 	}
 	return r, count, err
 }
@@ -111,8 +113,7 @@ func (c *Contract) replay(ctx context.Context, h *History, from io.Reader) (verd
 			err = linearize.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowancesFor(part))
 		}
 		if err != nil {
-			r.Reason = fmt.Sprintf("the certificate proves nothing: partition %d: %v", n, err)
-			return r, count, nil
+			return verdict.LeftUndecided(check.Property, undecided.InvalidCertificate.Because("the certificate proves nothing: partition %d: %v", n, err)), count, nil
 		}
 		count += len(orders[n])
 	}

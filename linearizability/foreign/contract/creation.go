@@ -6,6 +6,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 )
 
@@ -13,7 +14,7 @@ import (
 // no violation. They prevent a pass unless the topic serves a request before it is created again.
 
 // unprovenCreation is the rule of creationUnseen, which follows no streak.
-var unprovenCreation = &rule{verdict: verdict.Undecided, word: (*progress).wordUnseenCreation}
+var unprovenCreation = &rule{verdict: verdict.Undecided, name: undecided.CreationNotSeen, word: (*progress).wordUnseenCreation}
 
 // creationUnseen finds a request that the broker refused after it had acknowledged the topic's creation, and before the
 // topic served any.

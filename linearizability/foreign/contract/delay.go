@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 )
 
@@ -136,7 +137,7 @@ func (c *Contract) askDelay(h *History) *question {
 	}
 	unbounded, bounded := *c, *c
 	unbounded.delay, bounded.delay = anyDelay, boundedDelay
-	return &question{[]reading{{unbounded, h, unlimited}, {bounded, h, limited}}, verdict.Fail, remedy}
+	return &question{undecided.DelayNotStated, []reading{{unbounded, h, unlimited}, {bounded, h, limited}}, verdict.Fail, remedy}
 }
 
 // delay is a length of time on the clock of one history.

@@ -12,6 +12,7 @@ import (
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 )
 
@@ -28,7 +29,7 @@ func (h *History) addLifecycle(r *check.Result) {
 	case h.endsTransaction(r.Line): // a coordinator answers that, whatever has become of the topic
 	case life.Basis == lifecycle.Tentative:
 		file, line := h.Locate(r.Line)
-		leaveUndecided(r, check.Property, fmt.Sprintf("the reply at %s:%d could not be placed before or after the topic's deletions, and the search has not ruled out every timing; "+
+		leaveUndecided(r, check.Property, undecided.ReplyNotPlaced.Because("the reply at %s:%d could not be placed before or after the topic's deletions, and the search has not ruled out every timing; "+
 			"record a fence after a deletion of unknown outcome, and a settled event after each", file, line))
 	case life.Basis == lifecycle.Exhausted:
 		for n := range r.Violations {
@@ -53,9 +54,9 @@ func (h *History) endsTransaction(line int) bool {
 }
 
 // leaveUndecided replaces the verdict of a result, and drops what supported it.
-func leaveUndecided(r *check.Result, property, reason string) {
+func leaveUndecided(r *check.Result, property string, reason *undecided.Reason) {
 	*r = check.Result{
-		Result:    verdict.Result{Verdict: verdict.Undecided, Property: property, Reason: reason},
+		Result:    verdict.LeftUndecided(property, reason),
 		Partition: r.Partition, Operations: r.Operations, Unknown: r.Unknown, Steps: r.Steps, Replies: r.Replies,
 	}
 }
@@ -96,33 +97,33 @@ func newViolation(class broker.Class, note string) check.Violation {
 	return check.Violation{Class: class, Promise: (&broker.Violation{Class: class}).Promise(), Reason: fmt.Sprintf("%s: %s", class, note)}
 }
 
-func (h *History) wordProblem(p *lifecycle.Problem) string {
+func (h *History) wordProblem(p *lifecycle.Problem) *undecided.Reason {
 	const remedy = "record a settled event after the deletion"
 	switch reply := h.quote(p.Reply); p.Kind {
 	case lifecycle.EndlessDelay:
-		return fmt.Sprintf("the old topic served %s after %s, and no later reply shows that this was only a delay; %s, and repeat the request",
+		return undecided.DeletionNotSeen.Because("the old topic served %s after %s, and no later reply shows that this was only a delay; %s, and repeat the request",
 			reply, h.quote(p.Deletion), remedy)
 	case lifecycle.DoubtfulLoss:
-		return fmt.Sprintf("%s was acknowledged after %s, and either reached the deleted topic or was lost; %s", reply, h.quote(cmp.Or(p.Creation, p.Deletion)), remedy)
+		return undecided.DoubtfulLoss.Because("%s was acknowledged after %s, and either reached the deleted topic or was lost; %s", reply, h.quote(cmp.Or(p.Creation, p.Deletion)), remedy)
 	case lifecycle.LongDelay:
-		return fmt.Sprintf("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s, or set --max-purge-delay or --time-unit",
+		return undecided.ServedLate.Because("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s, or set --max-purge-delay or --time-unit",
 			reply, h.quote(p.Deletion), remedy)
 	case lifecycle.StuckConsumer:
-		return fmt.Sprintf("the last poll of a consumer, %s, is empty and at a position from before %s, so the consumer may be stuck; "+
+		return undecided.StuckConsumer.Because("the last poll of a consumer, %s, is empty and at a position from before %s, so the consumer may be stuck; "+
 			"poll until it reads the new topic", reply, h.quote(p.Deletion))
 	case lifecycle.DoubtfulReset:
-		return fmt.Sprintf("%s began at another offset, which is wrong unless the consumer reset its position after %s; "+
+		return undecided.DoubtfulReset.Because("%s began at another offset, which is wrong unless the consumer reset its position after %s; "+
 			"record the offset to which it was reset", reply, h.quote(p.Deletion))
 	case lifecycle.DeniedDeletion:
-		return fmt.Sprintf("%s did not find the topic, which then vanished; with no fault active, only a change of controller explains that, "+
+		return undecided.DeniedDeletion.Because("%s did not find the topic, which then vanished; with no fault active, only a change of controller explains that, "+
 			"so record one as a fault", reply)
 	case lifecycle.SurplusCreation:
-		return fmt.Sprintf("%s succeeded although the topic existed; record the deletion that preceded it, or its code", reply)
+		return undecided.SurplusCreation.Because("%s succeeded although the topic existed; record the deletion that preceded it, or its code", reply)
 	case lifecycle.UnseenCreation:
-		return fmt.Sprintf("%s found the topic after %s, and no reply shows a new topic, so the deletion may have had no effect; append to the topic afterwards",
+		return undecided.DeletionNotSeen.Because("%s found the topic after %s, and no reply shows a new topic, so the deletion may have had no effect; append to the topic afterwards",
 			reply, h.quote(p.Deletion))
 	default:
-		return fmt.Sprintf("the reply to %s could not be placed before or after %s within the limits of the search; %s", reply, h.quote(p.Deletion), remedy)
+		return undecided.ReplyNotPlaced.Because("the reply to %s could not be placed before or after %s within the limits of the search; %s", reply, h.quote(p.Deletion), remedy)
 	}
 }
 

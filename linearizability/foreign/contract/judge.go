@@ -148,7 +148,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 			account, missing := topology.account(part, p.Retention)
 			rep.Account.Records.add(account.Records)
 			rep.Account.Commits.add(account.Commits)
-			if missing != "" && r.Verdict == verdict.Pass {
+			if missing != nil && r.Verdict == verdict.Pass {
 				leaveUndecided(&r, check.Property, missing)
 			}
 		}
@@ -165,8 +165,8 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 		h.label(&rep.Partitions[i])
 	}
 	rep.Total = check.Total(rep.Partitions)
-	if doubt := topology.doubtOfTotal(rep.Account); doubt != "" && rep.Total.Verdict == verdict.Pass {
-		rep.Total = verdict.Result{Property: check.Property, Reason: doubt}
+	if doubt := topology.doubtOfTotal(rep.Account); doubt != nil && rep.Total.Verdict == verdict.Pass {
+		rep.Total = verdict.LeftUndecided(check.Property, doubt)
 	}
 	if rep.Total.Verdict == verdict.Pass {
 		rep.Evidence = check.TotalEvidence(rep.Partitions)

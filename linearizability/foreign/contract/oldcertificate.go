@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/internal/certificate"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -85,7 +86,7 @@ func (c *Contract) verifyBySearch(ctx context.Context, h *History) (verdict.Resu
 	case report.Total.Verdict == verdict.Pass:
 		r.Verdict, r.Reason = verdict.Pass, "a new search confirmed the pass, because the saved order does not fit the topic's deletions"
 	default:
-		r.Reason = "the certificate proves nothing: " + report.Total.Reason
+		r = verdict.LeftUndecided(check.Property, undecided.InvalidCertificate.Because("the certificate proves nothing: %s", report.Total.Reason))
 	}
 	return r, err
 }

@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 )
 
@@ -93,11 +94,11 @@ func (h *History) listOmissions() (out []NotJudged) {
 	return out
 }
 
-func undecidedBecause(o *foreign.Omission) string {
+func undecidedBecause(o *foreign.Omission) *undecided.Reason {
 	if o.Error {
-		return "the recording is incomplete: " + wordOmission(o).Why
+		return undecided.IncompleteRecording.Because("the recording is incomplete: %s", wordOmission(o).Why)
 	}
-	return "the verdict depends on something that is not checked: " + wordOmission(o).String()
+	return undecided.Omission.Because("the verdict depends on something that is not checked: %s", wordOmission(o))
 }
 
 // addOmissions leaves a partition undecided if its topic lacks something on which its verdict depends.
@@ -111,15 +112,15 @@ func (t *topology) addOmissions(r *check.Result) {
 	}
 }
 
-// doubtOfTotal returns why a history cannot pass although each of its partitions does, or "".
-func (t *topology) doubtOfTotal(account *Account) string {
+// doubtOfTotal returns why a history cannot pass although each of its partitions does, or nil.
+func (t *topology) doubtOfTotal(account *Account) *undecided.Reason {
 	for i := range t.Availability.Omissions {
 		if o := &t.Availability.Omissions[i]; o.Undecided {
 			return undecidedBecause(o)
 		}
 	}
 	if account != nil && !t.stores && account.Commits.Acknowledged == 0 && account.Records.Acknowledged == 0 {
-		return "no record and no commit was acknowledged or read"
+		return undecided.NothingStored.Because("no record and no commit was acknowledged or read")
 	}
-	return ""
+	return nil
 }

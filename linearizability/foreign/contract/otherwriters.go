@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -33,7 +34,7 @@ func (t *topology) doubtLoss(r *check.Result, p *problem.Partition) {
 			return
 		}
 	}
-	leaveUndecided(r, check.Property, "a record is missing, and the records of another writer may have displaced it by their key or their size")
+	leaveUndecided(r, check.Property, undecided.MayBeDisplaced.Because("a record is missing, and the records of another writer may have displaced it by their key or their size"))
 }
 
 // outsideReads is what the polls of a compacted log show of its other writers.

@@ -37,7 +37,7 @@ func (t *topology) addOutage(r *check.Result, p *problem.Partition, part []opera
 	case f.rule.verdict == verdict.Pass:
 		return []NotJudged{{"availability", x.sentence(f)}}
 	case r.Verdict == verdict.Pass:
-		leaveUndecided(r, AvailabilityProperty, x.sentence(f)+x.remedy(f))
+		leaveUndecided(r, AvailabilityProperty, f.rule.name.Because("%s", x.sentence(f)+x.remedy(f)))
 	default:
 		return []NotJudged{{"availability", x.sentence(f) + x.remedy(f)}}
 	}

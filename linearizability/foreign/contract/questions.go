@@ -3,11 +3,14 @@ package contract
 import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 )
 
 // question is something on which a verdict may depend, and which neither the contract nor the history states.
 type question struct {
+	// name is that of the reason, if the readings have different verdicts.
+	name undecided.Name
 	// readings are the possible answers, the usual one first. None of them leaves the question open.
 	readings []reading
 	// spares is the verdict of the first reading that the others cannot change, or Undecided.
@@ -47,7 +50,7 @@ func (c *Contract) askText(h *History) *question {
 			first.ambiguities = h.ambiguities[n+1:]
 			second := first
 			second.Foreign = ops
-			return &question{[]reading{{*c, &first, a.Taken}, {*c, &second, a.Otherwise}}, verdict.Pass, a.Remedy}
+			return &question{undecided.AmbiguousFile, []reading{{*c, &first, a.Taken}, {*c, &second, a.Otherwise}}, verdict.Pass, a.Remedy}
 		}
 	}
 	return nil
@@ -61,7 +64,7 @@ func (c *Contract) askContract(h *History) *question {
 	if _, _, err := c.prepare(h); err != nil {
 		return nil
 	}
-	q, numbered := &question{remedy: "name the broker's contract with --semantics"}, surveyOf(h.Foreign).positions
+	q, numbered := &question{name: undecided.ContractNotStated, remedy: "name the broker's contract with --semantics"}, surveyOf(h.Foreign).positions
 	for _, other := range Contracts {
 		if numbered && (other.base.Kind == broker.Queue || other.base.Cursors || other.base.Opaque) {
 			continue // their brokers do not number messages
@@ -98,6 +101,7 @@ func (c *Contract) askCommits(h *History) *question {
 	last, next := *c, *c
 	last.LastReadCommits, next.NextOffsetCommits = true, true
 	return &question{
+		name:     undecided.CommitsNotStated,
 		readings: []reading{{last, h, "if a bookmark is the last offset read"}, {next, h, ifNextOffset}},
 		remedy:   "say which with --commits " + LastRead + " or --commits " + NextOffset,
 	}
@@ -121,6 +125,7 @@ func (c *Contract) askCompaction(h *History) *question {
 	plain, compacted := *c, *c
 	plain.Uncompacted, compacted.Limits.PerSubject = true, 1
 	return &question{
+		name:     undecided.CompactionNotStated,
 		readings: []reading{{plain, h, "if the topic keeps every record"}, {compacted, h, "if it is compacted"}},
 		spares:   verdict.Pass,
 		remedy:   "say which with --limits per_subject=0 or --limits per_subject=1",

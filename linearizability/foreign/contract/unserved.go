@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -15,7 +16,7 @@ import (
 // a deletion of the topic ends the streak, and so does a successful poll at the end of the log.
 
 // unservedLog is the rule of servesNoRecord, which follows no streak.
-var unservedLog = &rule{verdict: verdict.Undecided, word: (*progress).wordUnservedLog}
+var unservedLog = &rule{verdict: verdict.Undecided, name: undecided.MessageNotServed, word: (*progress).wordUnservedLog}
 
 // onlyEmptyPolls reports whether no poll of a life returned a message, and one was empty between the first acknowledged
 // append and the given time. The life then needs the same evidence as one that is never deleted.

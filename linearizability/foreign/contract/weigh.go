@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 )
 
@@ -29,7 +30,7 @@ func (c *Contract) decide(ctx context.Context, h *History, o Options) (*Report, 
 		case err != nil:
 			return nil, err
 		case other.Total.Verdict != report.Total.Verdict:
-			report.withhold(other, fmt.Sprintf("the history %s, and %s; %s", shown.describe(report), r.describe(other), q.remedy))
+			report.withhold(other, q.name.Because("the history %s, and %s; %s", shown.describe(report), r.describe(other), q.remedy))
 			if r.when == ifNextOffset {
 				report.Resolved().withNextOffset = &other.Total.Verdict
 			}
@@ -68,7 +69,7 @@ func (r *Report) firstFailure() (call int64) {
 }
 
 // withhold leaves r undecided, with each partition that has another verdict in the other report.
-func (r *Report) withhold(other *Report, reason string) {
+func (r *Report) withhold(other *Report, reason *undecided.Reason) {
 	verdicts, disputed := map[op.Partition]verdict.Verdict{}, map[op.Partition]bool{}
 	for _, p := range other.Partitions {
 		verdicts[p.Partition] = p.Verdict
@@ -84,7 +85,7 @@ func (r *Report) withhold(other *Report, reason string) {
 				p.Name = name
 			}
 		}
-		report.Total, report.Evidence, report.LateErasures = verdict.Result{Property: check.Property, Reason: reason}, nil, nil
+		report.Total, report.Evidence, report.LateErasures = verdict.LeftUndecided(check.Property, reason), nil, nil
 	}
 }
 

@@ -22,8 +22,8 @@ func Replay(ctx context.Context, p *problem.Partition, order []model.Placed, all
 	switch {
 	case len(p.Violations) > 0:
 		return errors.New(p.Violations[0].Note)
-	case p.Unsupported != "":
-		return errors.New(p.Unsupported)
+	case p.Unsupported != nil:
+		return errors.New(p.Unsupported.String())
 	}
 	entries := make([]broker.Entry, len(order))
 	for n, x := range order {
@@ -33,7 +33,7 @@ func Replay(ctx context.Context, p *problem.Partition, order []model.Placed, all
 	if err != nil {
 		return err
 	}
-	if err := linearize(ctx, ordered); err != nil || !omits && len(allowances) == 0 && !p.AcceptedPurges && p.Blank() == "" && p.Unplaced(problem.Evidence{}) == "" {
+	if err := linearize(ctx, ordered); err != nil || !omits && len(allowances) == 0 && !p.AcceptedPurges && p.Blank() == nil && p.Unplaced(problem.Evidence{}) == nil {
 		return err
 	}
 	d := Partition(ctx, p, allowances, Options{Checker: Fast})
@@ -43,8 +43,8 @@ func Replay(ctx context.Context, p *problem.Partition, order []model.Placed, all
 	case d.Verdict == verdict.Pass:
 		d.Reason = Vacuous(ctx, p, &d)
 	}
-	if d.Reason != "" {
-		return errors.New(d.Reason)
+	if d.Reason != nil {
+		return errors.New(d.Reason.String())
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func linearize(ctx context.Context, p *problem.Partition) error {
 	case verdict.Pass:
 		return nil
 	case verdict.Undecided:
-		return errors.New(found.Reason)
+		return errors.New(found.Reason.String())
 	}
 	d, err := Locate(ctx, steps, found, ExplainLimits(steps))
 	if err != nil {

@@ -42,7 +42,7 @@ func violations(ctx context.Context, p *problem.Partition, found Outcome) ([]Vio
 		list = withEarlier(ops, list, v)
 	}
 	budget := furtherLimits(&p.Problem)
-	for round := 0; round < maxRounds && budget.Steps > 0 && p.Unsupported == ""; round++ {
+	for round := 0; round < maxRounds && budget.Steps > 0 && p.Unsupported == nil; round++ {
 		limits := ExplainLimits(&p.Problem)
 		if len(list) > 0 {
 			limits = furtherLimits(&p.Problem)
@@ -120,7 +120,7 @@ func withFirstRemoval(ctx context.Context, p *problem.Partition, rule broker.Vio
 
 // deadEndOf searches p within small limits, and describes the point at which that search fails.
 func deadEndOf(ctx context.Context, p *problem.Partition) (broker.Violation, bool) {
-	if p.Unsupported != "" {
+	if p.Unsupported != nil {
 		return broker.Violation{}, false
 	}
 	limits := furtherLimits(&p.Problem)

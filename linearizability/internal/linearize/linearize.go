@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/search"
 )
 
@@ -68,12 +69,16 @@ type Outcome struct {
 	search.Result
 	Verdict verdict.Verdict
 	// Checker names the checker that reached the verdict. Reason is set only if none did.
-	Checker, Reason string
+	Checker string
+	Reason  *undecided.Reason
 }
 
 // Summary converts the outcome into a verdict.Result for the named property.
 func (o Outcome) Summary(property string) verdict.Result {
-	return verdict.Result{Verdict: o.Verdict, Property: property, Reason: o.Reason}
+	if o.Verdict == verdict.Undecided {
+		return verdict.LeftUndecided(property, o.Reason)
+	}
+	return verdict.Result{Verdict: o.Verdict, Property: property}
 }
 
 // Run decides whether the history in p is linearizable, with the checkers that o selects.
@@ -84,7 +89,7 @@ func Run(ctx context.Context, p *search.Problem, o Options) Outcome {
 		return outcome(search.Porcupine(ctx, p, limits), Porcupine)
 	case "", Auto, Fast:
 	default:
-		return Outcome{Reason: fmt.Sprintf("unknown checker %q", o.Checker)}
+		return Outcome{Reason: undecided.InternalError.Because("unknown checker %q", o.Checker)}
 	}
 	fastLimits := search.Limits{Steps: cmp.Or(o.Steps, fastFactor*DefaultSteps+stepsPerStep*int64(len(p.Steps))), Bytes: limits.Bytes}
 	fast := outcome(search.Fast(ctx, p, fastLimits, nil), Fast)
@@ -113,7 +118,7 @@ func disagreement(fast, porcupine Outcome) string {
 
 // Internal returns the undecided outcome that reports err as a bug in purgelab itself.
 func Internal(err error) Outcome {
-	return Outcome{Reason: fmt.Sprintf("internal error: %v; please report this history", err)}
+	return Outcome{Reason: undecided.InternalError.Because("internal error: %v; please report this history", err)}
 }
 
 func outcome(r search.Result, checker string) Outcome {
@@ -123,16 +128,16 @@ func outcome(r search.Result, checker string) Outcome {
 	case r.Err == nil:
 		return Outcome{Result: r, Verdict: verdict.Fail, Checker: checker}
 	case errors.Is(r.Err, context.Canceled):
-		return Outcome{Result: r, Reason: r.Err.Error()}
+		return Outcome{Result: r, Reason: undecided.Interrupted.Because("%v", r.Err)}
 	}
 	advice := "record fewer concurrent clients or fewer timeouts, or check a shorter history"
 	if checker == Porcupine {
 		advice = "try --checker fast"
 	}
 	if errors.Is(r.Err, context.DeadlineExceeded) {
-		return Outcome{Result: r, Reason: fmt.Sprintf("checker %s met the time limit; raise --timeout, or %s", checker, advice)}
+		return Outcome{Result: r, Reason: undecided.SearchLimit.Because("checker %s met the time limit; raise --timeout, or %s", checker, advice)}
 	}
-	return Outcome{Result: r, Reason: fmt.Sprintf("checker %s: %v; %s", checker, r.Err, advice)}
+	return Outcome{Result: r, Reason: undecided.SearchLimit.Because("checker %s: %v; %s", checker, r.Err, advice)}
 }
 
 // ExplainLimits returns the limits for a search that only helps to explain a verdict.

@@ -53,13 +53,13 @@ func TestDisagreementIsAnInternalError(t *testing.T) {
 	p.Steps[1].Hi[0] = 0
 	got := Run(t.Context(), p, Options{})
 	require.Equal(t, verdict.Undecided, got.Verdict)
-	require.Contains(t, got.Reason, "internal error: the checkers disagree: fast says fail and porcupine says pass")
+	require.Contains(t, got.Reason.String(), "internal error: the checkers disagree: fast says fail and porcupine says pass")
 }
 
 func TestLimitIsUndecided(t *testing.T) {
 	for _, checker := range []string{Auto, Fast, Porcupine} {
 		got := Run(t.Context(), concurrent(counter{5, 4, 3, 2, 1, 0}), Options{Checker: checker, Limits: search.Limits{Steps: 3}})
 		require.Equal(t, verdict.Undecided, got.Verdict)
-		require.Contains(t, got.Reason, "no verdict after 3 steps of the model; ")
+		require.Contains(t, got.Reason.String(), "no verdict after 3 steps of the model; ")
 	}
 }

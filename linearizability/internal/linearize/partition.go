@@ -9,6 +9,7 @@ import (
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -60,7 +61,7 @@ func solve(ctx context.Context, p *problem.Partition, o Options) Outcome {
 	switch {
 	case len(p.Violations) > 0:
 		return Outcome{Verdict: verdict.Fail, Checker: Rules}
-	case p.Unsupported != "":
+	case p.Unsupported != nil:
 		return Outcome{Reason: p.Unsupported}
 	}
 	return Run(ctx, &p.Problem, o)
@@ -74,7 +75,7 @@ func Accepts(ctx context.Context, p *problem.Partition, allowances ...broker.All
 		return false
 	}
 	d.Evidence = p.Evidence(d.Order, allowances)
-	return Vacuous(ctx, p, &d) == ""
+	return Vacuous(ctx, p, &d) == nil
 }
 
 // Refutes reports whether a short search finds that the history is not linearizable.
@@ -105,17 +106,17 @@ func FirstWrong(ctx context.Context, p *problem.Partition, steps int64) *operati
 	return &p.Ops[p.Steps[d.Step].Op]
 }
 
-// Vacuous returns the reason why a history's pass proves nothing, or "" if the pass is meaningful.
+// Vacuous returns the reason why a history's pass proves nothing, or nil if the pass is meaningful.
 // For example, if the user allows stale reads, a broker whose polls are all empty passes trivially.
 // A pass that relies on a waived guarantee in this way counts only if the history also passes with
 // the guarantee enforced.
-func Vacuous(ctx context.Context, p *problem.Partition, d *Decision) string {
-	if reason := cmp.Or(p.Blank(), p.Unplaced(d.Evidence)); reason != "" {
+func Vacuous(ctx context.Context, p *problem.Partition, d *Decision) *undecided.Reason {
+	if reason := cmp.Or(p.Blank(), p.Unplaced(d.Evidence)); reason != nil {
 		return reason
 	}
 	hollow := p.Hollow(d.Evidence)
 	if len(hollow) == 0 {
-		return ""
+		return nil
 	}
 	rules := p.Rules
 	for _, h := range hollow {
@@ -137,5 +138,5 @@ func Vacuous(ctx context.Context, p *problem.Partition, d *Decision) string {
 	if still := strict.Hollow(d.Evidence); len(still) > 0 {
 		return still[0].Reason
 	}
-	return ""
+	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -41,7 +42,7 @@ func Reference(ctx context.Context, sem model.Semantics, p *problem.Partition, a
 		}
 	}
 	short := len(p.Steps) <= CrossCheckSize || fast.Verdict == verdict.Fail && len(p.Ops) <= failureCheckSize
-	if !both || !short || p.Unsupported != "" {
+	if !both || !short || p.Unsupported != nil {
 		return fast
 	}
 	found := porcupine(fast.Verdict)
@@ -69,7 +70,7 @@ func isNative(ops []operation.Op) bool {
 
 func modelsDisagree(how string) Decision {
 	const advice = "; please report this history, unless you have changed the contract in model/step.go: then use --checker porcupine"
-	return Decision{Outcome: Outcome{Reason: how + advice}, ModelsDisagree: true}
+	return Decision{Outcome: Outcome{Reason: undecided.CheckersDisagree.Because("%s", how+advice)}, ModelsDisagree: true}
 }
 
 func outcomeOf(f model.Finding) Outcome {

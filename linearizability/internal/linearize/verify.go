@@ -182,7 +182,7 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 		found = slices.DeleteFunc(found, func(f broker.Violation) bool { return f.Class == broker.RetriedTwice })
 	}
 	if len(found) == 0 {
-		if p.Unsupported != "" {
+		if p.Unsupported != nil {
 			return verdict.Undecided, nil
 		}
 		r := search.Fast(context.Background(), &p.Problem, limits, nil)

@@ -39,7 +39,7 @@ func Execute(rules broker.Rules, ops []operation.Op) (c Contents, ok bool) {
 	rules.BeginsEmpty = true
 	operation.LinkTransactions(ops)
 	p := New(rules, ops)
-	if len(p.Violations) > 0 || p.Unsupported != "" {
+	if len(p.Violations) > 0 || p.Unsupported != nil {
 		return c, false
 	}
 	last := p.Initial()[0]

@@ -8,13 +8,14 @@ import (
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
 // Blank explains why a partition's replies record too little to reveal any purge violation. It
-// returns "" if they record enough.
-func (p *Partition) Blank() string {
+// returns nil if they record enough.
+func (p *Partition) Blank() *undecided.Reason {
 	isPoll := func(o *operation.Op) bool { return o.F == operation.Poll }
 	isQuery := func(o *operation.Op) bool { return o.F == operation.GetBookmark }
 	isOwnAppend := func(o *operation.Op) bool { // an earlier one may have been meant for the deleted topic
@@ -22,33 +23,33 @@ func (p *Partition) Blank() string {
 	}
 	switch {
 	case p.recordsNone(isPoll):
-		return "no poll recorded its result; a poll's reply needs the field records"
+		return undecided.ResultNotRecorded.Because("no poll recorded its result; a poll's reply needs the field records")
 	case p.recordsNone(func(o *operation.Op) bool { return isPoll(o) || request.IsRead(o) }):
-		return "no read recorded its result; a reply needs the field position, found or count"
+		return undecided.ResultNotRecorded.Because("no read recorded its result; a reply needs the field position, found or count")
 	case p.recordsNone(isQuery) && p.Has(operation.StoreBookmark):
-		return "no get-bookmark recorded its result; its reply needs the field position or found"
+		return undecided.ResultNotRecorded.Because("no get-bookmark recorded its result; its reply needs the field position or found")
 	case !p.MayLackAppends && p.Any(isOwnAppend) && !slices.ContainsFunc(p.Messages, p.exists):
-		return "no append was acknowledged, and no message was read"
+		return undecided.NothingStored.Because("no append was acknowledged, and no message was read")
 	}
 	if m := p.missedByUnplacedPoll(); m != nil {
-		return fmt.Sprintf("a poll missed the acknowledged message %s, and no poll returned it; poll until every message has been read", m)
+		return undecided.MessageMissed.Because("a poll missed the acknowledged message %s, and no poll returned it; poll until every message has been read", m)
 	}
 	if m := p.missedWithoutPosition(); m != nil {
-		return fmt.Sprintf("a poll by offset returned nothing, and may have missed %s; an append's reply needs the field position", m)
+		return undecided.PositionNotRecorded.Because("a poll by offset returned nothing, and may have missed %s; an append's reply needs the field position", m)
 	}
 	if m := p.heldUp(); m != nil && !p.MayLackReads {
-		return fmt.Sprintf("read_committed never got %s, and only a transaction that may not have closed explains that; record a settled event, and poll after it", m)
+		return undecided.MarkerNotSeen.Because("read_committed never got %s, and only a transaction that may not have closed explains that; record a settled event, and poll after it", m)
 	}
 	if o := p.heldUpBookmark(); o != nil && !p.MayLackReads {
-		return fmt.Sprintf("no read showed the bookmark of %s that a transaction committed, and only a late marker explains that; record a settled event, and read after it", operation.Printable(o.Ask.Key))
+		return undecided.MarkerNotSeen.Because("no read showed the bookmark of %s that a transaction committed, and only a late marker explains that; record a settled event, and read after it", operation.Printable(o.Ask.Key))
 	}
 	mayBeGet := func(o *operation.Op) bool {
 		return p.Kind == broker.Stream && !p.Cursors && !p.Opaque && o.Ask.Strategy == op.AtOffset && o.Ask.Max == nil && request.IsEmptyPoll(o)
 	}
 	if m := p.unreturned(p.EffectiveByCall(mayBeGet), anyMessage); m != nil {
-		return fmt.Sprintf("a poll by offset returned nothing, and may have missed %s; a poll needs the field max", m)
+		return undecided.MaxNotRecorded.Because("a poll by offset returned nothing, and may have missed %s; a poll needs the field max", m)
 	}
-	return ""
+	return nil
 }
 
 // recordsNone reports whether some of the selected reads succeeded, and the history records the result of none.
@@ -102,12 +103,12 @@ func (p *Partition) exists(m *machine.Message) bool {
 	return len(m.Readers) > 0 || m.Recurs || m.AppendedBy != machine.NoOp && request.Granted(&p.Ops[m.AppendedBy])
 }
 
-// Unplaced explains why a passing history proves nothing without the positions of its messages, or returns "". A removal
+// Unplaced explains why a passing history proves nothing without the positions of its messages, or returns nil. A removal
 // or a commit that was ignored looks like one whose position precedes the recorded messages.
-func (p *Partition) Unplaced(e Evidence) string {
+func (p *Partition) Unplaced(e Evidence) *undecided.Reason {
 	const remedy = "an append's reply needs the field position"
 	if len(p.ByPosition) > 0 {
-		return ""
+		return nil
 	}
 	polls := p.EffectiveByCall(func(o *operation.Op) bool { return o.F == operation.Poll })
 	firstStored := int64(operation.Never)
@@ -119,12 +120,12 @@ func (p *Partition) Unplaced(e Evidence) string {
 	}
 	// Where a log may skip offsets, the order that was found has chosen them, so no reply shows a removal for certain.
 	if (len(e.Seen) == 0 || p.Kind == broker.Log && p.Holes) && p.readsAcross(polls, 1, sparesOldest) {
-		return "no acknowledged removal is seen to take effect, and the oldest message is read after one; " + remedy
+		return undecided.PositionNotRecorded.Because("no acknowledged removal is seen to take effect, and the oldest message is read after one; " + remedy)
 	}
 	if m := p.readAcrossCommit(); m != nil {
-		return fmt.Sprintf("a consumer got %s both before and after its commit, which may have been ignored; %s", m, remedy)
+		return undecided.PositionNotRecorded.Because("a consumer got %s both before and after its commit, which may have been ignored; %s", m, remedy)
 	}
-	return ""
+	return nil
 }
 
 // readAcrossCommit returns a message with which two polls of a consumer begin, although it has committed in between, or nil.
@@ -151,7 +152,7 @@ func (p *Partition) readAcrossCommit() *machine.Message {
 // freshness of reads, whose waiver left the check with almost nothing to verify.
 type Hollow struct {
 	Allowance broker.Allowance
-	Reason    string
+	Reason    *undecided.Reason
 }
 
 // Hollow lists the waived guarantees that may have made a passing check vacuous. There are four cases: no
@@ -178,7 +179,7 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 				if a != broker.Prefetch && a != broker.Retention {
 					reason += "; " + remedy
 				}
-				out = append(out, Hollow{a, reason})
+				out = append(out, Hollow{a, undecided.OnlyEmptyPolls.Because("%s", reason)})
 			}
 		}
 	}
@@ -190,14 +191,14 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 			} else if a != broker.Prefetch {
 				reason += "; " + remedy
 			}
-			out = append(out, Hollow{a, reason})
+			out = append(out, Hollow{a, undecided.MessageMissed.Because("%s", reason)})
 		}
 	}
 	out = append(out, p.longWaits(e)...)
 	for _, f := range []string{operation.Purge, operation.DeleteRecords} {
 		late := p.Any(func(o *operation.Op) bool { return o.F == f && request.AcknowledgedRemoval(o) && p.Late(o) })
 		if late && len(e.Excused[broker.AcceptedPurges]) > 0 && !slices.ContainsFunc(e.Seen, func(i int32) bool { return p.Ops[i].F == f }) {
-			reason := fmt.Sprintf("no acknowledged %s is seen to take effect, and each is excused as not yet applied; record a settled event or set --max-purge-delay", f)
+			reason := undecided.PurgeNotSeen.Because("no acknowledged %s is seen to take effect, and each is excused as not yet applied; record a settled event or set --max-purge-delay", f)
 			out = append(out, Hollow{broker.AcceptedPurges, reason})
 		}
 	}
@@ -208,7 +209,7 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 			excused = slices.Concat(excused, e.Excused[broker.Holes])
 		}
 		if len(e.Seen) == 0 && p.readsAcross(excused, 2, func(*operation.Op, *machine.Message) bool { return true }) {
-			out = append(out, Hollow{a, fmt.Sprintf("no acknowledged purge is seen to take effect, and %s excuses reading older messages after one; %s", a, remedy)})
+			out = append(out, Hollow{a, undecided.PurgeNotSeen.Because("no acknowledged purge is seen to take effect, and %s excuses reading older messages after one; %s", a, remedy)})
 		}
 	}
 	return out

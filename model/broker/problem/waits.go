@@ -2,12 +2,12 @@ package problem
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 )
 
@@ -26,7 +26,7 @@ func (p *Partition) longWaits(e Evidence) (out []Hollow) {
 			excused = slices.Concat(excused, p.missedInTransit())
 		}
 		if first := p.starved(excused); first != nil {
-			out = append(out, Hollow{a, fmt.Sprintf("polls like %q missed a message for longer than a delay may last, and only %s excuses that; "+
+			out = append(out, Hollow{a, undecided.LongWait.Because("polls like %q missed a message for longer than a delay may last, and only %s excuses that; "+
 				"record the faults, or set --max-purge-delay or --time-unit", first.DescribeRequest(), a)})
 		}
 	}

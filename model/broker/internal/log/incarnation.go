@@ -2,13 +2,13 @@ package log
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -118,7 +118,7 @@ func (m *Model) findSources() {
 		if e, known := m.eraOf(from); known {
 			s.source = min(e, previous)
 		} else if m.born < from && from < m.incarnationOf(previous) {
-			m.Unsupported = fmt.Sprintf("incarnation %d was forced to continue from incarnation %d, whose start the history does not record",
+			m.Unsupported = undecided.IncarnationNotRecorded.Because("incarnation %d was forced to continue from incarnation %d, whose start the history does not record",
 				s.Answer.Position.Incarnation, from)
 		}
 		// A rollback to the beginning of the history has the same result as the loss of all logs.
@@ -127,7 +127,7 @@ func (m *Model) findSources() {
 			m.successions[k].shared = m.successions[k].shared || m.successions[k].source == s.source
 		}
 		if !m.BeginsEmpty && m.omitsIncarnation() {
-			m.Unsupported = "a part of a history must include the start of every incarnation that a forced one discards"
+			m.Unsupported = undecided.IncarnationNotRecorded.Because("a part of a history must include the start of every incarnation that a forced one discards")
 		}
 	}
 }

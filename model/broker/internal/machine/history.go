@@ -9,6 +9,7 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -21,8 +22,8 @@ type History struct {
 	Ops []operation.Op
 	// Violations lists the violations found without a search, at most one of each class.
 	Violations []broker.Violation
-	// Unsupported says why no search can check the history. It is usually empty.
-	Unsupported string
+	// Unsupported says why no search can check the history. It is usually nil.
+	Unsupported *undecided.Reason
 	// Unchecked counts the replies that hold nothing that the contract can check.
 	Unchecked int
 
@@ -128,17 +129,17 @@ func (p *History) checkSupported() {
 	case p.Limits.IsSet() && p.Any(func(o *operation.Op) bool {
 		return o.F == operation.Append && request.Granted(o) && o.Answer.Position == nil
 	}):
-		p.Unsupported = "limits need the position of every acknowledged append"
+		p.Unsupported = undecided.PositionNotRecorded.Because("limits need the position of every acknowledged append")
 	case p.LateLimits && p.Compacts() && p.Any(func(o *operation.Op) bool { return o.Answer.Count != nil }):
-		p.Unsupported = "a count cannot be checked while compaction may be late"
+		p.Unsupported = undecided.CountUnderCompaction.Because("a count cannot be checked while compaction may be late")
 	case p.RollsBack && p.showsUnansweredIncarnation():
-		p.Unsupported = "a new-incarnation without a reply may have taken effect, and only its reply says what the partition kept"
+		p.Unsupported = undecided.IncarnationNotRecorded.Because("a new-incarnation without a reply may have taken effect, and only its reply says what the partition kept")
 	case p.Placed:
 	case p.Creation != NoOp && p.Any(func(o *operation.Op) bool {
 		return o != &p.Ops[p.Creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || request.Answered(o) && o.Process >= 0 && o.Call < p.Ops[p.Creation].Return)
 	}), p.Creation == NoOp && p.Has(operation.RecreateTopic) && p.Any(request.Answered):
-		p.Unsupported = "a request was served while the topic may not have existed; record a recreate-topic that succeeded before it, " +
-			"or record the request as info"
+		p.Unsupported = undecided.CreationNotRecorded.Because("a request was served while the topic may not have existed; record a recreate-topic that succeeded before it, " +
+			"or record the request as info")
 	}
 }
 

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -10,6 +9,7 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -191,7 +191,7 @@ func (p *History) indexAppend(i int32, byPayload map[op.Payload]*Message) {
 		p.sight(payload, first.Timestamp)
 		p.sight(payload, m.Timestamp)
 		if p.Kind != broker.Log {
-			p.Unsupported = fmt.Sprintf("payload %s is appended twice, and this contract needs unique payloads", m)
+			p.Unsupported = undecided.PayloadNotUnique.Because("payload %s is appended twice, and this contract needs unique payloads", m)
 		}
 	}
 }
@@ -233,7 +233,7 @@ func (p *History) indexPoll(i int32) {
 		record := &o.Answer.Records[k]
 		if m.Shared || p.mayBeCopy(o, m) {
 			if k == 0 && p.RecordOffset(o, 0) == offsets.Unknown {
-				p.Unsupported = fmt.Sprintf("payload %s may have been stored twice and is read without a position", m)
+				p.Unsupported = undecided.PositionNotRecorded.Because("payload %s may have been stored twice and is read without a position", m)
 			}
 			m.Recurs = true
 			p.sight(m.Payload, p.Stamp(record.Timestamp))

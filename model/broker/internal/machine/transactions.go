@@ -8,6 +8,7 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -224,7 +225,7 @@ func (p *History) checkCommitted(poll int32) {
 		}
 		switch t := m.Transaction; {
 		case t.Unrecorded:
-			p.Unsupported = "read_committed returned a message of a transaction, and the history has no end-transaction"
+			p.Unsupported = undecided.EndNotRecorded.Because("read_committed returned a message of a transaction, and the history has no end-transaction")
 		case t.CommitCall == operation.Never && t.Acknowledgement() != nil:
 			p.Report(broker.UncommittedRead, poll, By(m.AppendedBy, p.EndOf(t)), "read_committed returned %s, although its transaction was aborted", m)
 		default:

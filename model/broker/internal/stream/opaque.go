@@ -7,6 +7,7 @@ import (
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
+	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -31,7 +32,7 @@ func (m *Model) prepareOpaque() {
 	}
 	if len(m.vacant) > 0 && slices.ContainsFunc(m.Messages, inBatch) {
 		m.vacant = nil // unrecordedOffset guesses one position per append
-		m.Unsupported = "a batch has a message of unknown position, which may lie on either side of a requested position; record one message per append"
+		m.Unsupported = undecided.PositionNotRecorded.Because("a batch has a message of unknown position, which may lie on either side of a requested position; record one message per append")
 	}
 }
 
