@@ -52,7 +52,8 @@ func (x *progress) creationUnseen() *finding {
 	if len(refusals) > 0 {
 		refused = lastOf(refusals)
 	}
-	if created == nil || served || refused == nil || refused.Under().Settled <= created.Return || !refused.Settled() {
+	settledBetween := func(settled int64) bool { return created.Return <= settled && settled < refused.Call }
+	if created == nil || served || refused == nil || !slices.ContainsFunc(x.Availability.Settled, settledBetween) {
 		return nil
 	}
 	return &finding{rule: unprovenCreation, failures: []*operation.Op{refused}, faultFree: !x.Undeclared}
