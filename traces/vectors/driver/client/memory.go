@@ -56,8 +56,8 @@ func watchMemory(ctx context.Context, pid int, limit int64, exceeded *atomic.Boo
 // endTooLarge kills a process that has exceeded its limit.
 func (p *Process) endTooLarge() error {
 	p.end(0)
-	return &UndecidedError{fmt.Sprintf("the adapter has exceeded its limit of %s of memory within one run, and was killed; "+
-		"look for a leak, or raise the limit with --segment-limit", humanize.IBytes(uint64(p.MemoryLimit)))}
+	return OutOfMemory.Because("the adapter has exceeded its limit of %s of memory within one run, and was killed; "+
+		"look for a leak, or raise the limit with --segment-limit", humanize.IBytes(uint64(p.MemoryLimit)))
 }
 
 // privateMemory returns the resident bytes of a process and its descendants, without those of files. It needs Linux's /proc.

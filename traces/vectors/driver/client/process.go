@@ -66,18 +66,6 @@ func (e *TimeoutError) Error() string {
 	return fmt.Sprintf("no reply to %q within %s", e.Request, e.After)
 }
 
-// UndecidedError means that a run cannot go on for a reason that says nothing about the log's guarantees.
-type UndecidedError struct{ Cause string }
-
-func (e *UndecidedError) Error() string { return e.Cause }
-
-// LeavesUndecided reports whether an error ends only its own case, without a verdict.
-func LeavesUndecided(err error) bool {
-	_, late := errors.AsType[*TimeoutError](err)
-	_, undecided := errors.AsType[*UndecidedError](err)
-	return late || undecided
-}
-
 // Process is an adapter that runs as a child process. It starts at the first request, and again at the first
 // request after it has ended.
 type Process struct {

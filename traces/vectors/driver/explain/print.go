@@ -117,8 +117,26 @@ func (r *Report) notes() [][2]string {
 	for _, reason := range r.Undecided {
 		add("undecided", "%s", reason)
 	}
+	for _, words := range r.entries() {
+		add("see", "purgelab help %s", words)
+	}
 	add("verdict", "%s", r.verdictText())
 	return notes
+}
+
+// entries returns the headings under which the manual explains why the run does not pass.
+func (r *Report) entries() (headings []string) {
+	for _, row := range r.Guarantees {
+		if row.New > 0 {
+			headings = append(headings, string(row.Guarantee))
+		}
+	}
+	for _, name := range r.ReasonNames {
+		if !slices.Contains(headings, string(name)) {
+			headings = append(headings, string(name))
+		}
+	}
+	return headings
 }
 
 // verdictText returns the verdict, and what the run has not reached.

@@ -242,7 +242,7 @@ func (n *naming) create(ctx context.Context, suite string) (adapter.Reply, error
 		symptom := fmt.Sprintf("the request %s fails", w.latest)
 		return w.reply, &judge.Violation{Guarantee: vectors.Opens, Symptom: symptom, Expected: "ok", Found: client.ResultText(w.reply)}
 	case n.Failed():
-		return w.reply, &client.UndecidedError{Cause: "a request has failed while the driver filled the log, but not when it was repeated"}
+		return w.reply, client.PrefillFailed.Because("a request has failed while the driver filled the log, but not when it was repeated")
 	}
 	return w.reply, nil
 }

@@ -335,7 +335,7 @@ func (d *Directory) blameDisk(q adapter.Request, reply adapter.Reply, err error)
 	exit, exited := errors.AsType[*client.ExitError](err)
 	switch {
 	case call == powerfs.FailingSyncfs && q.Do != adapter.Close: // the log has not seen its fault
-		return &client.UndecidedError{Cause: "the driver's disk does not support " + call}
+		return client.UnsupportedCall.Because("the driver's disk does not support %s", call)
 	case call == "", d.tolerated[call], d.armed, q.Do == adapter.Close:
 		return nil
 	case reply.Result == adapter.OK:
@@ -346,7 +346,7 @@ func (d *Directory) blameDisk(q adapter.Request, reply adapter.Reply, err error)
 	case reply.Result != adapter.Stopped && reply.Result != adapter.Error:
 		return nil
 	}
-	return &client.UndecidedError{Cause: fmt.Sprintf("the driver's disk does not support %s, and %q has then failed (%s)", call, q.Do, failure)}
+	return client.UnsupportedCall.Because("the driver's disk does not support %s, and %q has then failed (%s)", call, q.Do, failure)
 }
 
 // callNames lists some calls without their order and their repeats.

@@ -23,8 +23,10 @@ type Outcome struct {
 	Refused    int               `json:"snapshots_refused"`
 	// Blocked counts the faults that a step did not get, because the case fails by then without them.
 	Blocked int `json:"blocked"`
-	// Undecided says why the run cannot pass, even if it has no new failure.
-	Undecided []string `json:"undecided,omitempty"`
+	// Undecided says why the run cannot pass, even if it has no new failure. ReasonNames has the name of each. Only
+	// the method doubt adds to them.
+	Undecided   []string            `json:"undecided,omitempty"`
+	ReasonNames []client.ReasonName `json:"reason_names,omitempty"`
 	// Gone holds the lines of known failures that this run would have shown, and has not. Fixed counts them.
 	Gone  []string `json:"known_gone,omitempty"`
 	Fixed int      `json:"known_not_seen"`
@@ -127,7 +129,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 			notRun++
 			continue
 		case result.undecided != "":
-			r.Undecided = append(r.Undecided, cases[i].Name+", "+result.undecided)
+			r.doubt(result.reasonName, "%s, %s", cases[i].Name, result.undecided)
 		default:
 			ran[cases[i].Name] = s.classesCovered
 		}
@@ -166,11 +168,11 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	}
 	r.addGaps(s)
 	if s.StoredElsewhere != "" {
-		r.Undecided = append(r.Undecided, fmt.Sprintf("the log shows the effect of %s on a copy of its directory from before that op, "+
-			"so no fault reaches its data; open must read everything from dir", s.StoredElsewhere))
+		r.doubt(client.StoredElsewhere, "the log shows the effect of %s on a copy of its directory from before that op, "+
+			"so no fault reaches its data; open must read everything from dir", s.StoredElsewhere)
 	}
 	if overdrawn {
-		r.Undecided = append(r.Undecided, "the log has stored to a hole of a mapped file on the full disk, where ext4 sends SIGBUS and the driver's disk cannot; "+
+		r.doubt(client.StoreToHole, "the log has stored to a hole of a mapped file on the full disk, where ext4 sends SIGBUS and the driver's disk cannot; "+
 			"allocate the file before mapping it")
 	}
 	for _, f := range faults {
@@ -180,9 +182,9 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 	case s.failed.Load():
 		r.FailedFast = true
 	case interrupted:
-		r.Undecided = append(r.Undecided, "the run was interrupted")
+		r.doubt(client.Interrupted, "the run was interrupted")
 	case s.stopped() != nil:
-		r.Undecided = append(r.Undecided, afterUndecided(notRun))
+		r.doubt(client.TooManyUndecided, "%s", afterUndecided(notRun))
 	default:
 		r.addGone(o, ran)
 		r.addDoubts(faultsRemoval(cases, results))
@@ -200,6 +202,12 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 		r.Verdict = VerdictUndecided
 	}
 	return r
+}
+
+// doubt adds a reason for which the run cannot pass.
+func (r *Outcome) doubt(name client.ReasonName, format string, args ...any) {
+	r.Undecided = append(r.Undecided, fmt.Sprintf(format, args...))
+	r.ReasonNames = append(r.ReasonNames, name)
 }
 
 func (r *Outcome) addCase(result *caseResult) {
@@ -294,36 +302,35 @@ func messagesBefore(c Case, step int) int { return len(c.Steps[step-1].Outcomes[
 
 // addDoubts adds the reasons for which the absence of failures would not mean a pass.
 func (r *Outcome) addDoubts(removals bool) {
-	doubt := func(format string, args ...any) { r.Undecided = append(r.Undecided, fmt.Sprintf(format, args...)) }
 	if r.Cases == 0 && r.LeftOut > 0 {
-		doubt("every case needs the feature %s", adapter.Recreation)
+		r.doubt(client.NoCase, "every case needs the feature %s", adapter.Recreation)
 	} else if r.Cases == 0 {
-		doubt("no chosen case applies to the segments of this log")
+		r.doubt(client.NoCase, "no chosen case applies to the segments of this log")
 	}
 	runs := func(f *Fault) int { return r.Faults[slices.Index(faults, f)].Runs }
 	for i, f := range r.Faults {
 		reached := f.Runs > 0 || faults[i] == ProcessCrash && runs(CrashThenPowerLoss) > 0 // costly segments get only the latter
 		if f.Missing == "" && !reached && faults[i].AtCall != "" && removals {
-			doubt(`the adapter declares %s, but no run has reached the fault %s`, faults[i].needs[0], f.Fault)
+			r.doubt(client.FaultNotReached, `the adapter declares %s, but no run has reached the fault %s`, faults[i].needs[0], f.Fault)
 		}
 	}
 	if r.Refused > 0 && r.Installed == 0 {
-		doubt("the adapter declares %s, but refused every one", adapter.Snapshots)
+		r.doubt(client.SnapshotsRefused, "the adapter declares %s, but refused every one", adapter.Snapshots)
 	}
 }
 
 // addMissingEvidence adds the doubts about an adapter that a broken log could hide behind.
 func (r *Outcome) addMissingEvidence(declared client.Declaration, results []*caseResult, o Options) {
 	if some(results, func(c *caseResult) bool { return c.needsJournal }) {
-		r.Undecided = append(r.Undecided, "the log recovers only if the journal has the messages that it has checkpointed, so its disk may keep nothing; "+
+		r.doubt(client.NeedsJournal, "the log recovers only if the journal has the messages that it has checkpointed, so its disk may keep nothing; "+
 			"let recover read those messages from the disk, or declare the feature directory")
 	}
 	ownPowerLoss := declared.Has(adapter.PowerLoss) && !declared.Has(adapter.Directory) && !o.TrustsPowerLoss
 	if ownPowerLoss && r.Cases > 0 && !some(results, func(c *caseResult) bool { return c.powerLost }) {
-		r.Undecided = append(r.Undecided, "the adapter declares power-loss, but no power loss has lost more than a process crash, so a missing fsync would not show")
+		r.doubt(client.NothingLost, "the adapter declares power-loss, but no power loss has lost more than a process crash, so a missing fsync would not show")
 	}
 	inexact := slices.ContainsFunc(r.Guarantees, func(row Row) bool { return row.Guarantee == vectors.ExactDeletion && row.Status == Waived })
 	if inexact && !some(results, func(c *caseResult) bool { return c.startRose }) {
-		r.Undecided = append(r.Undecided, "no deletion has removed a message; configure smaller segments")
+		r.doubt(client.NothingDeleted, "no deletion has removed a message; configure smaller segments")
 	}
 }

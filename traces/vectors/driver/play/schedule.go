@@ -342,7 +342,7 @@ func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work fun
 				switch {
 				case client.LeavesUndecided(err):
 					s.undecided.Add(1)
-					c.undecided, c.pending = err.Error(), nil
+					c.undecided, c.reasonName, c.pending = err.Error(), client.ReasonOf(err), nil
 				case err != nil && err != errStopped:
 					return fmt.Errorf("%s: %w", c.Name, err)
 				}

@@ -26,12 +26,13 @@ type caseResult struct {
 	injected     map[*Fault]int
 	blocked      map[blockedFault]bool
 	// covered has each call of the case, and is true for those that have had a fault.
-	covered   map[callKey]bool
-	installed int
-	refused   int // snapshots
-	tested    map[vectors.Guarantee]bool
-	failures  []Failure
-	undecided string
+	covered    map[callKey]bool
+	installed  int
+	refused    int // snapshots
+	tested     map[vectors.Guarantee]bool
+	failures   []Failure
+	undecided  string
+	reasonName client.ReasonName
 	// storesLong is set if the log has been sent a message that is longer than a page, and has not refused it.
 	storesLong, refusesLong bool
 	evidence

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/driver/client"
 	"purgelab/traces/vectors/driver/fill"
 	"purgelab/traces/vectors/driver/inject"
 	"purgelab/traces/vectors/driver/judge"
@@ -210,7 +211,7 @@ func (r *Outcome) addSegments(s *schedule) {
 		return
 	}
 	if hasAll {
-		r.Undecided = append(r.Undecided, fmt.Sprintf("the log rolls, but %s; %s", summary, advice))
+		r.doubt(client.TooFewSegments, "the log rolls, but %s; %s", summary, advice)
 	} else {
 		r.NotTested = append(r.NotTested, Gap{"segments", fmt.Sprintf("several segments: the cases %s-segments-1 to %d were not all chosen", r.Suite, segmentCases), summary})
 	}
