@@ -61,5 +61,7 @@ func verifyHistory(cmd *cobra.Command, text io.Writer, certificate string, c *co
 	}
 	fmt.Fprintf(text, "%s: %s, by certificate %s: %s in %s\n  contract: %s\n",
 		h.Path, r, certificate, plural(count, "operation"), plural(len(parts), "partition"), c.Describe())
-	return &checkLine{File: h.Path, Contract: c.Declaration(), Result: r}, nil
+	line := &checkLine{File: h.Path, Contract: c.Declaration(), Result: r}
+	printPointers(text, line)
+	return line, nil
 }

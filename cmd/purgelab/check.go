@@ -42,11 +42,13 @@ from a real broker. The contract is the one that --semantics selects, or else th
 one that the file declares, or else kafka if the file has Kafka's names. Files may be
 compressed with gzip or zstd, and - reads standard input.
 
-If the verdict depends on something that is not stated, such as the contract or the
-offset that a commit records, it is undecided, and the output names the flag to add.
+If nothing states the contract, or the offset that a commit records, the history is
+checked under each reading. If their verdicts differ, it is undecided, and the output
+names the flag to add.
 
 The output names the contract and the checker that decided. A pass says what it rests
-on and what was not checked; one that would rest on nothing is undecided.
+on and what was not checked; one that would rest on nothing is undecided. Any other
+verdict ends with a command, such as 'purgelab help lost append', that explains it.
 In the manual, docs/history.md describes the file formats and docs/checking.md the contracts.
 
 Exit codes: 0 every history is linearizable, 1 one is not, 2 undecided, 3 bad usage
@@ -202,6 +204,8 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 		name, total.Verdict, total.Property, plural(checked, "operation"), plural(len(report.Partitions), "partition"), unknown)
 	if replies == 0 && total.Verdict == verdict.Undecided {
 		fmt.Fprintln(out, "  the history contains no reply that can be checked; record outcomes and return times")
+	} else if total.Verdict == verdict.Undecided && !slices.ContainsFunc(report.Partitions, func(r check.Result) bool { return r.Verdict == verdict.Undecided }) {
+		fmt.Fprintf(out, "  %s\n", total.Reason)
 	}
 	if err := printPartitions(out, name, report.Partitions); err != nil {
 		return err
@@ -234,7 +238,28 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	for _, n := range report.NotJudged {
 		fmt.Fprintf(out, "  not checked: %s\n", n)
 	}
+	printPointers(out, line)
 	return nil
+}
+
+// unclassified is the heading of the manual's entry for a violation without a class.
+const unclassified = "violation without a class"
+
+// printPointers names the entries of the manual that explain why a history does not pass.
+func printPointers(out io.Writer, line *checkLine) {
+	var entries []string
+	for _, r := range line.Partitions {
+		for _, v := range r.Violations {
+			entries = append(entries, cmp.Or(string(v.Class), unclassified))
+		}
+		entries = append(entries, string(r.ReasonName))
+	}
+	entries = slices.Concat(entries, []string{string(line.ReasonName)}, line.AcceptedWith)
+	for n, words := range entries {
+		if words != "" && slices.Index(entries, words) == n {
+			fmt.Fprintf(out, "  %s\n", helpPointer(words))
+		}
+	}
 }
 
 // shownPartitions limits the failing partitions that the text describes, and likewise the undecided ones.

@@ -29,13 +29,14 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 		completeChoices(cmd, name, c)
 		return c
 	}
-	f.semantics = addChoice("semantics", "contract to check against, in place of one that the file declares", contract.Names()...)
+	f.semantics = addChoice("semantics", "contract to check against, in place of the file's own (without either, each one that fits is tried)", contract.Names()...)
 	f.format = addChoice("format", "format of the history file", foreign.Formats...)
-	f.commits = addChoice("commits", "which offset store-bookmark and get-bookmark record; Kafka commits the next one", contract.LastRead, contract.NextOffset)
+	f.commits = addChoice("commits", "which offset store-bookmark and get-bookmark record (Kafka commits the next one; if nothing says which, both are tried)", contract.LastRead, contract.NextOffset)
+	fs.Lookup("semantics").DefValue, fs.Lookup("commits").DefValue = "", "" // neither value is assumed
 	fs.StringSliceVar(&f.allow, "allow", nil, "behaviours to tolerate because the broker permits them: "+strings.Join(contract.OptionNames(), ", "))
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's delivery limit, for --allow delivery-limit")
-	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age, ack_wait, unacked")
+	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, tombstone_age, age, ack_wait, unacked")
 	fs.StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
 		"maximum `delay` between the acknowledgement of a purge, or under kafka of a topic's deletion, and its effect, or else by which a read lags: "+
 			"a number in the history's time unit, or a duration (a pass assumes at most "+contract.DefaultDeletionDelay+" by default)")

@@ -106,15 +106,15 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 		return err
 	case c.Undecided() != "":
 		return undecidedError("%s", c.Undecided())
-	case slices.ContainsFunc(reports, undecided):
-		return undecidedError("%s", reports[slices.IndexFunc(reports, undecided)].Reason)
+	case slices.ContainsFunc(reports, isUndecided):
+		return undecidedError("%s", reports[slices.IndexFunc(reports, isUndecided)].Reason)
 	case t.Trace == tlc.Fail || !c.Reproduced():
 		return exitWith(exitViolated)
 	}
 	return nil
 }
 
-func undecided(r traces.Report) bool { return r.Verdict == tlc.Undecided }
+func isUndecided(r traces.Report) bool { return r.Verdict == tlc.Undecided }
 
 func properties(r *scenario.Result) []string {
 	var out []string

@@ -89,6 +89,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
 	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newVersionCmd())
 	addForce(root)
+	root.SetHelpCommand(newHelpCmd())
 	root.SetHelpCommandGroupID("setup")
 	root.SetCompletionCommandGroupID("setup")
 	exemplifyCompletion(root)

@@ -64,6 +64,7 @@ I/O error at each storage call, the most different calls first. Each new failure
 printed when it is found. The result is a table of guarantees, and the shortest case
 for each cause of failure. An interrupt prints the result so far. In the manual,
 docs/vectors.md is the guide, and docs/vector-adapter.md defines the adapter's protocol.
+'purgelab help WORDS' explains each guarantee, and each reason for an undecided run.
 
 Exit codes: 0 no new failure, 1 a guarantee is violated, 2 undecided, 3 bad usage, a
 malformed file or a malformed reply.`,
@@ -320,13 +321,13 @@ func closeAdapters(adapters []client.Adapter) {
 // adapterError gives an exit code to an error that has ended the runs.
 func adapterError(cmd *cobra.Command, err error) error {
 	if interrupted(cmd.Context(), err) {
-		return undecidedError("interrupted")
+		return undecidedError("interrupted\n%s", helpPointer(client.Interrupted))
 	}
 	if _, late := errors.AsType[*client.TimeoutError](err); late {
-		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit", err)
+		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit\n%s", err, helpPointer(client.TimedOut))
 	}
 	if client.LeavesUndecided(err) {
-		return undecidedError("%w", err)
+		return undecidedError("%w\n%s", err, helpPointer(client.ReasonOf(err)))
 	}
 	return usageError("%w", err)
 }

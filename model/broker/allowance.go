@@ -1,6 +1,6 @@
 package broker
 
-// Allowance names a guarantee that a user can waive. docs/checking.md describes each one.
+// Allowance names a guarantee that a user can waive. docs/reference/allowances.md describes each one.
 type Allowance string
 
 // The allowances, each of which waives one guarantee of a broker's contract. An allowance has the

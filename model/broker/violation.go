@@ -30,7 +30,7 @@ func (v *Violation) SameFinding(w *Violation) bool {
 // Class names a kind of violation.
 type Class string
 
-// The classes of violation. promise.go gives the guarantee that each one breaks.
+// The classes of violation. promise.go gives the guarantee that each one breaks, and docs/reference/violations.md an example.
 const (
 	LostAppend        Class = "lost append"
 	Duplicate         Class = "duplicate"

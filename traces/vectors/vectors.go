@@ -82,7 +82,7 @@ type Outcome struct {
 // Guarantee names a promise that a log may make.
 type Guarantee string
 
-// The guarantees, which docs/vectors.md defines. Only those from DurableRemoval on appear in Outcome.Needs.
+// The guarantees, which docs/reference/vectors.md defines. Only those from DurableRemoval on appear in Outcome.Needs.
 const (
 	Opens          Guarantee = "opens"
 	Messages       Guarantee = "messages"

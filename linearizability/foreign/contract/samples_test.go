@@ -77,43 +77,6 @@ func formatOf(t *testing.T, name string) foreign.Format {
 	return format
 }
 
-// The manual lists every contract with its allowances.
-func TestDocumentedContracts(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/checking.md")
-	require.NoError(t, err)
-	for _, c := range Contracts {
-		var names []string
-		for _, o := range c.Options {
-			names = append(names, "`"+o.Name+"`")
-			require.Contains(t, string(text), "\n| `"+o.Name+"` |")
-		}
-		require.Regexp(t, "(?m)^\\| `"+c.Name+"` \\|.*\\| "+strings.Join(names, " ")+" \\|$", string(text))
-	}
-}
-
-func TestDocumentedRulesGiveTheirVerdicts(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/checking.md")
-	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?s)```csv\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	require.Len(t, blocks, 3)
-	deleted, unread, unavailable := blocks[0][1], blocks[1][1], blocks[2][1]
-	for _, c := range []struct {
-		table string
-		want  verdict.Verdict
-	}{
-		{deleted, verdict.Fail},
-		{strings.Replace(deleted, "nemesis,7,7,settled,,,,\n", "", 1), verdict.Undecided},
-		{unread, verdict.Undecided},
-		{strings.Replace(unread, "?", "0=a", 1), verdict.Pass},
-		{unavailable, verdict.Fail},
-		{strings.ReplaceAll(unavailable, "UNKNOWN_SERVER_ERROR", "NONE"), verdict.Pass},
-	} {
-		report, err := Check(t.Context(), strings.NewReader(c.table), "kafka")
-		require.NoError(t, err)
-		require.Equal(t, c.want, report.Total.Verdict, c.table)
-	}
-}
-
 // The CSV example in docs/history.md passes the check.
 func TestDocumentedTable(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/history.md")

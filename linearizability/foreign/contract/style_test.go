@@ -16,7 +16,7 @@ import (
 	"purgelab/model/operation"
 )
 
-// usualAllowances are those that docs/checking.md says a broker needs in ordinary use.
+// usualAllowances are those that docs/reference/allowances.md says a broker needs in ordinary use.
 var usualAllowances = map[string][]string{
 	"kafka": {"short-polls", "undone-cuts"}, "nats": {"lagging-consumers", "short-polls"}, "pulsar": {"short-polls"},
 	"rabbitmq": {"short-polls"}, "iggy": {"short-polls"}, "restart": {"stale-reads"}, "continue": {"stale-reads", "holes"}, "redis": {"stale-reads"},
