@@ -49,7 +49,7 @@ func TestRules(t *testing.T) {
 	}
 	for _, rule := range []string{
 		"action", "arrow", "clock", "condition", "dead-link", "file-length", "global-rand", "goroutine", "import", "local-path",
-		"map-order", "output", "package-comment", "registry-host", "seed", "self-check", "spec-no-go", "suite", "top-level",
+		"map-order", "output", "package-comment", "registry-host", "seed", "self-check", "source-link", "spec-no-go", "suite", "top-level",
 	} {
 		require.True(t, broken[rule], "no sample breaks rule %s", rule)
 	}

@@ -1,5 +1,5 @@
 // Command lint checks the rules of ARCHITECTURE.md: allowed imports, determinism, outputs, conditions,
-// the names of actions, the top-level entries, and the length and contents of files.
+// the names of actions, the top-level entries, the links of the manual, and the length and contents of files.
 //
 //	go run ./cmd/lint            # lint the module of the working directory
 //

@@ -121,10 +121,8 @@ func checkTree(root string, files []string) ([]finding, error) {
 		if strings.HasPrefix(name, "cmd/lint/testdata/") {
 			continue
 		}
+		out = append(out, checkLinks(root, files, name, string(body))...)
 		for i, line := range lines {
-			for _, problem := range deadLinks(root, name, line) {
-				out = append(out, finding{name, i + 1, "dead-link", problem})
-			}
 			for _, n := range named {
 				if hit := n.re.FindString(line); hit != "" {
 					out = append(out, finding{name, i + 1, n.rule, fmt.Sprintf("%s: %q", n.why, strings.TrimSpace(hit))})
