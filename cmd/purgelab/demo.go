@@ -20,7 +20,7 @@ func newDemoCmd() *cobra.Command {
 	var o demo.Options
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Check proofs, models, simulated runs and traces in under a minute",
+		Short: "Check proofs, models, simulated runs and traces, and write a report",
 		Long: `Check four topics (purge, retry, recovery and state transfer) in three layers:
 
   specification  TLC checks the models of the demo tier.

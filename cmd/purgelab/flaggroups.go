@@ -14,12 +14,20 @@ type flagGroup struct {
 	flags []string
 }
 
+// mostUsedFlags is the title of a command's first group, which has the few flags that most users need.
+const mostUsedFlags = "Most used flags"
+
+// printFlagGroup describes the named flags under a title.
+func printFlagGroup(cmd *cobra.Command, title string, names []string) {
+	fmt.Fprintf(cmd.OutOrStdout(), "\n%s:\n%s", title, flagUsages(cmd, names))
+}
+
 // groupFlags makes a command's help show its flags in groups.
 func groupFlags(cmd *cobra.Command, groups []flagGroup) {
 	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		printIntroduction(cmd)
 		for _, group := range groups {
-			fmt.Fprintf(cmd.OutOrStdout(), "\n%s:\n%s", group.title, flagUsages(cmd, group.flags))
+			printFlagGroup(cmd, group.title, group.flags)
 		}
 	})
 }

@@ -34,8 +34,7 @@ func newMatrixCmd() *cobra.Command {
 		Long: `Compute the guarantee matrix: whether each property holds for each design, variant
 and durability policy under each class of faults. TLC checks models and the simulator
 makes runs. The command fails if one finds a violation where the other finds none.
-This takes about 45 minutes on two cores; --embedded shows the matrix that is built
-into the program at once.
+--embedded computes nothing, and shows the matrix that is built into the program.
 
 --out NAME.md writes the full matrix, its data to NAME.json, and the fault plans that
 it cites to NAME-plans/. The exception is ` + guarantee.Document + ` in a checkout: there

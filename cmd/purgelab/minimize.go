@@ -54,8 +54,8 @@ An interrupt keeps the smallest result so far; repeat the command to resume.
 Exit codes: 0 nothing more can be removed; 1 with --defects, fewer than 90% of the
 runs shrank to 10 operations and 2 faults; 2 interrupted, or the result cannot be
 saved as a scenario; 3 bad usage, or the input violates no property.`,
-		Example: `  purgelab minimize out/seven
-  purgelab minimize out/seven --out out/small --scenario small.txt
+		Example: `  purgelab minimize out/failed-run
+  purgelab minimize out/failed-run --out out/small --scenario small.txt
   purgelab minimize theirs.jsonl --semantics continue --out small.jsonl
   purgelab minimize jepsen/history.edn --semantics continue --allow holes`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -28,7 +28,7 @@ func newPoliciesCmd() *cobra.Command {
 		Short: "Sweep every durability policy and require the rare recovery paths to occur",
 		Long: `Run a sweep under all faults for each combination of design (ordered, advance),
 message policy, bookmark policy and cluster size (1, 3, 5). Each is run twice: without
-compaction, and with journals so short that a lagging replica needs state transfer.
+journal compaction, and with journals so short that a lagging replica needs a snapshot.
 
 The output counts the recovery and transfer events that these sweeps exist to
 exercise. The command fails if one of them never occurred.

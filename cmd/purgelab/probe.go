@@ -49,7 +49,7 @@ func newProbeCmd() *cobra.Command {
 		Use:   "probe TARGET [-- ADAPTER ARG...]",
 		Short: "Test the purge of a real broker under faults",
 		Long:  probeOverview(),
-		Example: `  purgelab probe nats --exhaustive --time-limit 2m
+		Example: `  purgelab probe nats --exhaustive --known track-record
   purgelab probe nats --exhaustive --server-bin ./new/nats-server --baseline ./old/nats-server
   purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
   purgelab probe nats --replay out/nats/seed-7/script.txt
@@ -68,24 +68,24 @@ func newProbeCmd() *cobra.Command {
 	fs.IntVar(&f.Nodes, "nodes", f.Nodes, "nodes of the cluster; with --addr, the replication factor")
 	fs.IntVar(&f.Clients, "clients", f.Clients, "concurrent clients")
 	fs.DurationVar(&f.Duration, "duration", f.Duration, "how long the workload runs")
-	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second in all; 0: no limit")
+	fs.IntVar(&f.Rate, "rate", f.Rate, "maximum requests per second in all; 0: no limit")
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults, but not their timing")
-	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run short scripts: those that a pass needs, and others for up to 2m")
-	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script, unless a pass requires it")
+	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run the required short scripts, and then others until 2m have passed")
+	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: maximum requests of a script that is not required")
 	fs.StringVar(&f.shard, "shard", "", "with --exhaustive: run only part `K/N` of the scripts")
-	fs.DurationVar(&f.callWindow, "call-window", 0, "how long calls are recorded after a reply (default: 400ms)")
+	fs.DurationVar(&f.callWindow, "call-window", 0, "how long file system calls are recorded after a reply (default: 400ms)")
 	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, as for --replay, whose failures do not fail the run")
 	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the settings and faults that no flag fixes")
-	fs.StringVar(&f.seeds, "seeds", "", "run a probe for each seed of `A..B`, and group their violations")
-	fs.DurationVar(&f.timeLimit, "time-limit", 0, "run probes or scripts until this time has passed")
-	fs.IntVar(&f.jobs, "jobs", 0, "most probes or batches of scripts at a time (default: suits the broker)")
-	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: files, directories, "+probe.TrackRecord+", or names in it")
+	fs.StringVar(&f.seeds, "seeds", "", "run a workload for each seed of `A..B`, and group their violations")
+	fs.DurationVar(&f.timeLimit, "time-limit", 0, "run workloads or scripts until this time has passed")
+	fs.IntVar(&f.jobs, "jobs", 0, "workloads or batches of scripts in parallel (default: by broker)")
+	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: files, directories, "+probe.TrackRecord+", or names from it")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failure (default: 3m in a search)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "one of the settings below, as `NAME=VALUE`; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "none, or "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
-	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "loses power: fuse, or as root "+strings.Join(probe.Disks()[1:], ", "))
+	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "disk for power losses: fuse; as root "+strings.Join(probe.Disks()[1:], ", "))
 	completeList(cmd, "disk", probe.Disks())
 	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
 	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker")

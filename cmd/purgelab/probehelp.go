@@ -23,12 +23,12 @@ type probeTarget struct {
 const passwordLogin = "PURGELAB_USER and PURGELAB_PASSWORD"
 
 var probeTargets = []probeTarget{
-	{"nats", "NATS JetStream, whose server is part of this program", "--exhaustive", passwordLogin + ", PURGELAB_TOKEN or PURGELAB_NATS_CREDS"},
+	{"nats", "NATS JetStream, whose server is part of this program", "--exhaustive --known track-record", passwordLogin + ", PURGELAB_TOKEN or PURGELAB_NATS_CREDS"},
 	{"kafka", "Apache Kafka, fetched with Maven, or any compatible broker", "--exhaustive", passwordLogin},
 	{"iggy", "Apache Iggy, from --server-bin or at --addr", "--exhaustive --server-bin ./iggy-server", passwordLogin + ", or PURGELAB_TOKEN"},
 	{"rabbitmq", "a quorum queue of the rabbitmq-server on PATH", "--exhaustive", passwordLogin},
 	{"pulsar", "Apache Pulsar standalone, fetched with Maven", "--exhaustive", "PURGELAB_TOKEN"},
-	{"purgelabd", "this project's server, found beside this program or on PATH", "--exhaustive --design advance", ""},
+	{"purgelabd", "this project's server, from 'make server' or on PATH", "--exhaustive --design advance", ""},
 	{"exec", "any broker, through an adapter program (docs/adapters.md)", "--exhaustive -- python3 adapter.py", ""},
 }
 
@@ -45,15 +45,17 @@ const (
 
 // probeFlagGroups lists every flag of the probe command in the order of its help.
 var probeFlagGroups = []flagGroup{
-	{"What to run (default: one random workload)", []string{"exhaustive", "steps", "call-window", "shard", "replay", "vary", "seeds", "time-limit", "jobs", "known"}},
-	{"Random workload", []string{"seed", "clients", "duration", "rate", "without"}},
-	{"Faults", []string{"faults", "fault-interval", "disk", "fault-command", "heal-command"}},
-	{"Broker", []string{
-		"nodes", "set", "server-bin", "node-command", "data-owner", "cleanup-command", "store", "baseline", "design", "defect", "storage", "server-arg",
-		"addr", "sasl", "tls", "tls-ca", "tls-cert", "tls-key",
+	{mostUsedFlags, []string{"exhaustive", "known", "replay", "faults", "nodes", "node-command", "addr", "out"}},
+	{"Many scripts or workloads", []string{"time-limit", "steps", "call-window", "shard", "seeds", "jobs", "baseline"}},
+	{"Random workload (the default, without --exhaustive or --replay)", []string{"seed", "vary", "clients", "duration", "rate", "without", "fault-interval"}},
+	{"Broker and its faults", []string{
+		"set", "server-bin", "design", "defect", "storage", "server-arg", "disk", "store", "data-owner", "cleanup-command",
+		"fault-command", "heal-command", "sasl", "tls", "tls-ca", "tls-cert", "tls-key",
 	}},
-	{"Verdict", []string{"allow", "timeout", "settle-interval", "settle-timeout", "max-purge-delay", "max-free-delay"}},
-	{"Output", []string{"out", "force", "share-logs", "junit", "shrink-timeout", "json"}},
+	{"Verdict and output", []string{
+		"allow", "timeout", "settle-interval", "settle-timeout", "max-purge-delay", "max-free-delay",
+		"shrink-timeout", "junit", "share-logs", "force", "json", "log-level",
+	}},
 }
 
 // targetFlags maps each flag that concerns only some targets to those targets.
@@ -70,7 +72,8 @@ func probeOverview() string {
 the history against the broker's contract. After a violation the probe writes a short
 script that reproduces it, and a bug report in the broker's own terms.
 
-Begin with --exhaustive, which runs every short script. For races, run many short
+Begin with --exhaustive, which runs short scripts of requests and faults: first the
+required ones, without which it cannot pass, and then others. For races, run many short
 random workloads with --vary and --seeds. With --addr the probe uses a running broker.
 It creates topics with random names, touches nothing else, and deletes those topics.
 
@@ -92,13 +95,14 @@ func printProbeHelp(cmd *cobra.Command, _ []string) {
 	i := slices.IndexFunc(probeTargets, func(t probeTarget) bool { return t.name == cmd.Flags().Arg(0) })
 	if i < 0 {
 		printIntroduction(cmd)
-		fmt.Fprintf(out, "\nUse \"%s TARGET --help\" for the flags and settings of a target.\n", cmd.CommandPath())
+		printFlagGroup(cmd, mostUsedFlags, probeFlagGroups[0].flags)
+		fmt.Fprintf(out, "\nUse \"%s TARGET --help\" for all flags and settings of a target.\n", cmd.CommandPath())
 		return
 	}
 	t := probeTargets[i]
 	fmt.Fprintf(out, "Test the purge of %s. Begin with:\n  %s %s %s\n", t.broker, cmd.CommandPath(), t.name, t.example)
 	for _, group := range probeFlagGroups {
-		fmt.Fprintf(out, "\n%s:\n%s", group.title, flagUsages(cmd, flagsOfTarget(t.name, group.flags)))
+		printFlagGroup(cmd, group.title, flagsOfTarget(t.name, group.flags))
 		if t.login != "" && slices.Contains(group.flags, "addr") {
 			fmt.Fprintf(out, "  Login for --addr: %s.\n", t.login)
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -10,15 +9,6 @@ import (
 
 	"purgelab/linearizability/probe"
 )
-
-func probeHelp(t *testing.T, args ...string) string {
-	var out strings.Builder
-	root := newRootCmd()
-	root.SetOut(&out)
-	root.SetArgs(slices.Concat([]string{"probe"}, args, []string{"--help"}))
-	require.NoError(t, root.Execute())
-	return out.String()
-}
 
 func TestSweepHelpShowsEachFlagOnce(t *testing.T) {
 	var out strings.Builder
@@ -29,8 +19,8 @@ func TestSweepHelpShowsEachFlagOnce(t *testing.T) {
 func TestProbeHelpShowsOneTarget(t *testing.T) {
 	var all string
 	for _, target := range probe.Targets() {
-		require.Contains(t, probeHelp(t), "\n  "+target+" ")
-		help := probeHelp(t, target)
+		require.Contains(t, helpOf(t, "probe"), "\n  "+target+" ")
+		help := helpOf(t, "probe", target)
 		require.LessOrEqual(t, strings.Count(help, "\n"), 80, target)
 		for _, s := range probe.Settings(target) {
 			require.Contains(t, help, "\n  "+s.Name+"=", target)
@@ -38,6 +28,6 @@ func TestProbeHelpShowsOneTarget(t *testing.T) {
 		all += help
 	}
 	newProbeCmd().Flags().VisitAll(func(f *pflag.Flag) { require.Contains(t, all, "\n  --"+f.Name+" ") })
-	require.NotContains(t, probeHelp(t, "nats"), "segment-bytes")
-	require.NotContains(t, probeHelp(t, "--nodes", "3", "nats"), "--design")
+	require.NotContains(t, helpOf(t, "probe", "nats"), "segment-bytes")
+	require.NotContains(t, helpOf(t, "probe", "--nodes", "3", "nats"), "--design")
 }

@@ -34,8 +34,8 @@ linearizability against the sequential model, and the replicas are checked again
 the invariants while they run. The same seed and flags reproduce the run exactly.
 
 With --vary, the seed also chooses every setting that no flag fixes: design, variant,
-policies, sizes, faults, compaction, limits, clock skew and fsync mode. The run prints
-them as flags, which reproduce it without --vary. Add --variant= to leave out the
+policies, sizes, faults, journal compaction, limits, clock skew and fsync mode. The run
+prints them as flags, which reproduce it without --vary. Add --variant= to leave out the
 variant in-place. With --explore, the seed chooses as in the default sweep.
 
 The line "tested" counts the situations that 'purgelab sweep --help' describes.
@@ -55,9 +55,9 @@ With --out, the directory receives:
 
 --log-level debug logs every client operation, and trace adds every replica step.
 
-A violation is marked "expected" if a documented weakness of the design, such as
-floors that differ, had occurred in the run by then. It still fails the run. A run in
-which no request gets a reply is undecided.
+A violation is marked "expected" if a known flaw of the design had shown in the run by
+then, as when replicas of reset-record have purged up to different ops. It still fails
+the run. A run in which no request gets a reply is undecided.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab run --seed 7 --replicas 3 --faults all --out out/seven

@@ -50,10 +50,10 @@ func (f *runFlags) add(cmd *cobra.Command) {
 		{"replicas", f.replicas, "replicas per partition"},
 		{"design", f.design, "purge design"},
 		{"messages", f.messages, "durability of an append when it is acknowledged"},
-		{"bookmarks", f.bookmarks, "durability of a bookmark when it is acknowledged"},
+		{"bookmarks", f.bookmarks, "durability of a bookmark (a stored consumer offset) when it is acknowledged"},
 		{"positions", f.positions, "whether clients tag offsets with incarnation and generation"},
 		{"purge-ack", f.purgeAck, "when a purge is acknowledged"},
-		{"faults", f.faults, "faults to inject"},
+		{"faults", f.faults, "faults to inject (docs/reference/faults.md)"},
 	} {
 		fs.Var(c.c, c.name, c.help+": "+c.c.list())
 		if c.name != "faults" { // --faults also accepts a file
@@ -64,16 +64,16 @@ func (f *runFlags) add(cmd *cobra.Command) {
 		"; with --vary, an empty value keeps the seed from choosing "+replica.VariantInPlace)
 	completeList(cmd, "variant", append([]string{replica.VariantInPlace}, replica.VariantNames...))
 	fs.StringVar(&f.workload, "workload", "", "replay the client requests in this `file` instead of generating them")
-	fs.StringVar(&f.branches, "branches", "", "replay a run of 'sweep --search', which left the course of its seed at each `MS:REPLICA:CUE:DRAW`")
+	fs.StringVar(&f.branches, "branches", "", "replay a run of 'purgelab sweep --search' from its branches, each of the form `MS:REPLICA:CUE:DRAW`")
 	fs.IntVar(&f.partitions, "partitions", 1, "number of partitions")
 	fs.IntVar(&f.clients, "clients", 4, "number of concurrent clients")
 	fs.IntVar(&f.ops, "ops", 300, "total number of client operations")
 	fs.IntVar(&f.recreate, "recreate", 0, "number of times a partition is deleted and recreated")
-	fs.IntVar(&f.compactOps, "compact-ops", 0, "compact the journal when it exceeds this many ops, so that lagging replicas need state transfer (0 disables compaction)")
+	fs.IntVar(&f.compactOps, "compact-ops", 0, "compact the journal when it exceeds this many ops, so that lagging replicas need state transfer (0: no journal compaction)")
 	fs.BoolVar(&f.hold, "hold", false, "delay appends and bookmark changes while a purge is in progress")
 	fs.BoolVar(&f.vary, "vary", false, "let the seed choose every setting that no flag fixes, instead of using its default")
-	fs.BoolVar(&f.explore, "explore", false, "like --vary, but as the default sweep does: over every design and variant, with faults aimed at purges, recoveries and installs")
-	fs.StringVar(&f.tune, "tune", "", "comma-separated low-level parameters, `NAME=NUMBER`: "+strings.Join(run.TuningNames(), ", "))
+	fs.BoolVar(&f.explore, "explore", false, "let the seed choose the settings as in the default sweep: among all designs and variants, with faults aimed at purges, recoveries and snapshot installs")
+	fs.StringVar(&f.tune, "tune", "", "comma-separated low-level parameters, each as `NAME=NUMBER`, such as fsync-ms=20; docs/reference/tune.md lists them")
 	completeList(cmd, "tune", run.TuningNames())
 	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for checking one history")
 }

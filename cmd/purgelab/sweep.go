@@ -42,26 +42,28 @@ func newSweepCmd() *cobra.Command {
 		Short: "Simulate and check many seeds in parallel",
 		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
 output directory gets one line per run in runs.jsonl and a run directory for each run
-that did not pass. Runs that fail the same check are
-grouped, and each group shows its shortest run, with the path of its HTML page.
+that did not pass. Runs that fail the same check are grouped, and each group shows its
+shortest run, with the path of its HTML page.
 
 The default sweep has the seeds ` + defaultSeeds + `. A sweep explores unless --faults or --vary
 is given: each seed chooses a design, a variant and all other settings that no flag
-fixes. With --faults alone, the other settings have their defaults. So they have in the
-command that replays a rejected trace, --seeds N..N --traces.
+fixes. The defaults below apply with --faults alone, and in the command that replays a
+rejected trace, --seeds N..N --traces.
 
-A run in which no request gets a reply is counted apart. If the sweep explores, so is a
-run whose violations all have a documented cause, such as floors that differ. Neither
-passes, and neither fails the sweep.
+Two kinds of run neither pass nor fail the sweep, and the summary counts them separately:
+a run in which no request gets a reply and, if the sweep explores, a run that has only
+expected violations. Those are known flaws of a design. For example, the replicas of
+reset-record can purge up to different ops.
 
 The summary counts purges that removed messages, retries after a fresh append,
 recoveries in the middle of a purge, and snapshots installed across one. --json also
 counts every fault and event.
 
 With --search, the sweep returns to the rarest states that its runs have reached. It
-branches there with a fault on the replica concerned, and checks that state before it
-can heal. The budget is simulated work, counted in average seeds, and --seeds names
-only the first seed. The same start and budget give the same runs on any machine.
+repeats a run up to such a state, injects a fault on the replica concerned, and checks the
+state before it can heal. The budget is simulated work, counted in average seeds, and
+--seeds names only the first seed. The same first seed and budget give the same runs on
+any machine.
 
 With --traces, TLC also validates the trace of every run. A rejected trace violates
 the property TraceAccepted.
@@ -179,13 +181,14 @@ was not executed, 3 bad usage.`,
 
 // sweepFlagGroups lists every flag of the sweep command in the order of its help.
 var sweepFlagGroups = []flagGroup{
-	{"What to run", []string{"seeds", "search", "explore", "vary", "fail-fast", "fresh", "jobs"}},
-	{"Cluster", []string{"design", "variant", "replicas", "partitions", "messages", "bookmarks", "purge-ack", "hold", "compact-ops"}},
+	{mostUsedFlags, []string{"seeds", "design", "faults", "traces", "search", "fail-fast", "out"}},
+	{"How the runs are chosen and made", []string{"explore", "vary", "fresh", "jobs"}},
+	{"Cluster", []string{"variant", "replicas", "partitions", "messages", "bookmarks", "purge-ack", "hold", "compact-ops"}},
 	{"Workload", []string{"clients", "ops", "positions", "recreate", "workload"}},
-	{"Faults", []string{"faults", "branches", "defect", "tune"}},
-	{"Checks", []string{"checker", "timeout", "traces", "spec"}},
+	{"Further faults", []string{"defect", "tune", "branches"}},
+	{"Checks", []string{"checker", "timeout", "spec"}},
 	{"Workers on other machines", []string{"queue", "tls", "tls-ca", "tls-cert", "tls-key"}},
-	{"Output", []string{"out", "force", "junit", "json", "log-level"}},
+	{"Output", []string{"force", "junit", "json", "log-level"}},
 }
 
 // distribute makes a sweep hand its seeds to the workers of a NATS queue, if --queue names one.

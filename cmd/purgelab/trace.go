@@ -134,7 +134,7 @@ false, with its values. A pass lists the actions that never occurred and the var
 that were never compared. In the manual, docs/own-traces.md has the rules.
 
 Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file.`,
-		Example: `  purgelab trace validate out/seven/trace.ndjson
+		Example: `  purgelab trace validate out/traces
   purgelab trace validate --module Gateway.tla --set MaxEnd=1000000 --silent Land run.ndjson`,
 		Args: someOf("FILE"),
 		RunE: func(cmd *cobra.Command, files []string) error {
