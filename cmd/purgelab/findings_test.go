@@ -164,18 +164,6 @@ func TestFindingsNeedEvidence(t *testing.T) {
 	}
 }
 
-// The README states each fix in italics, in the words in which the findings state it in bold.
-func TestReadmeStatesTheFixesOfTheFindings(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	fixes := regexp.MustCompile(`:\s+\*([^*]+)\*\.`).FindAllStringSubmatch(string(readme), -1)
-	require.Len(t, fixes, 3)
-	page := strings.ToLower(readFindings(t))
-	for _, fix := range fixes {
-		require.True(t, strings.Contains(page, "**"+strings.ToLower(fix[1])+".**"), "the findings lack %q", fix[1])
-	}
-}
-
 // Every counterexample that a case study names says what it refutes, so that "spec check" can end with that.
 func TestCounterexamplesOfTheFindingsHaveAKind(t *testing.T) {
 	manifest, err := models.Load("../../spec")

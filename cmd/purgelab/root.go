@@ -54,20 +54,18 @@ func newRootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "purgelab",
 		Short: "Check that purging a partition of a replicated log is correct",
-		Long: `purgelab checks that purging a message broker's partition is correct. Start with:
+		Long: `purgelab finds bugs in the way a log broker deletes messages. Begin with what you want to test:
 
-  purgelab spec check       Model-check the TLA+ specification with TLC
-  purgelab sweep            Test the replica for linearizability, under simulated faults
-  purgelab trace generate   Write traces of the replica, for TLC to validate
-
-In the manual, docs/tutorial.md follows one bug, and docs/troubleshooting.md
-explains errors and summaries.
+` + firstCommandsHelp() + `
+Each command tests a built-in subject. In the manual, docs/tutorial.md follows one bug, and
+docs/troubleshooting.md explains errors and summaries.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab spec check --tier demo
   purgelab sweep --seeds 1..100
   purgelab trace generate --explore --seed 381 --out out/traces
-  purgelab probe nats --exhaustive --known track-record`,
+  purgelab probe kafka --exhaustive --node-command 'my-broker --listen {addr} --data {data}'
+  purgelab vectors run --smoke -- ./my-adapter`,
 		Args:          rejectUnknownCommand,
 		SilenceErrors: true,
 		SilenceUsage:  true,
