@@ -3,4 +3,4 @@ package version
 
 // Number is the version of purgelab and purgelabd, and follows semantic versioning.
 // docs/compatibility.md says how to upgrade from earlier releases.
-const Number = "0.8.0"
+const Number = "0.9.0"
