@@ -32,6 +32,7 @@ type commits struct {
 	incarnation op.Incarnation
 	last        op.Number
 	term        uint64      // of op last
+	lastAppend  op.Number   // 0 if there is none
 	persisted   []op.Number // the ops that require an fsync, ascending
 	termStarts  []entryID   // the first op of each term, ascending
 }
@@ -154,6 +155,9 @@ func (k *inspector) followCommit(l *ledger, e *observe.Event) {
 		log.termStarts = append(log.termStarts, entryID{l.incarnation, e.Op, e.Term})
 	}
 	log.last, log.term = e.Op, e.Term
+	if e.Asks == op.Append {
+		log.lastAppend = e.Op
+	}
 	if k.o.requiresSync(e.Asks) {
 		log.persisted = append(log.persisted, e.Op)
 	}

@@ -22,6 +22,7 @@ type Faults struct {
 	baseLoss        *baseLoss // see LoseBase; nil if it is not armed
 	baseRot         *baseRot  // see RotBase; nil if it is not armed
 	transferCrashes int       // of Options.TransferCrashes so far
+	absent          []int     // see StayDown
 }
 
 // powerSwitch takes machines down. It is all that a fault needs of the Cluster.
@@ -116,7 +117,7 @@ func (f *Faults) followTransfer(e *observe.Event, r *rand.Rand) {
 	}
 }
 
-// heal ends all faults of the machines, and restarts those that are down.
+// heal ends all faults of the machines, and restarts those that are down, unless they are to stay so.
 func (f *Faults) heal() {
 	f.o.Disk.Slow, f.o.Stores.Failures, f.o.FullDisks = 0, 0, 0
 	for id := 1; id <= f.o.Replicas; id++ {
@@ -125,7 +126,7 @@ func (f *Faults) heal() {
 		m.Disk.Arm(nil)
 		f.MendDisk(id)
 		f.pauses.end(m)
-		if !m.up {
+		if !m.up && !m.left {
 			f.schedule(0, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// With Options.Features, the simulator follows each replica through the table of its states, and through the actions of
+// With Options.Features, the simulator follows each replica through its states (see conditions.go), and through the actions of
 // its trace. It records when a run first shows each feature, so that a search can tell which features are rare and
 // return to them. It also lets a fault wait for a state or an action. Neither changes the run.
 
@@ -19,8 +19,10 @@ import (
 type Family uint8
 
 const (
-	// StateSet is all the states of one replica, as in "leader joining+recovering".
-	StateSet Family = iota
+	// OwnStates is one or two states of one replica, as in "leader joining+recovering".
+	OwnStates Family = iota
+	// StateChange is a state that a replica enters, and one that it was in before, as in "discarded, then sealed".
+	StateChange
 	// StatePair is a state of one replica and a state of another, as in "joining beside down".
 	StatePair
 	// StateAction is an action in a state, as in "discarded: Checkpoint".
@@ -73,7 +75,7 @@ var (
 
 // Cues lists every cue.
 func Cues() (list []Cue) {
-	for _, name := range replica.AllStates.Names() {
+	for _, name := range allConditions.names() {
 		list = append(list, Cue(name), Cue(leaving+name))
 	}
 	for _, a := range slices.Concat(routineActions, notableActions) {
@@ -84,7 +86,7 @@ func Cues() (list []Cue) {
 
 // course is what the features need of a replica's past.
 type course struct {
-	states replica.States // after its last step; none while it is down
+	states conditions     // after its last step; none while it is down
 	last   observe.Action // its last notable action
 	// inherited is set once it runs an incarnation that continues an earlier one.
 	inherited bool
@@ -96,8 +98,8 @@ type sight struct {
 	leads  bool
 	action observe.Action // empty for a change of states
 	kind   string         // of the action
-	other  replica.States
-	paired bool // the feature is a pair with other
+	other  conditions     // of another replica if paired is set, and otherwise its own before the change
+	paired bool
 }
 
 // features records the visits of a run, and calls those who wait for a cue.
@@ -110,6 +112,8 @@ type features struct {
 	seen    map[string]bool
 	visits  []Visit
 	waiting []waiter
+
+	situation situation // of the current step, kept here to avoid an allocation
 }
 
 type waiter struct {
@@ -142,34 +146,57 @@ func (f *features) give(cue Cue) {
 	})
 }
 
-// followStates is called after each step of machine m's replica of partition h.
-func (f *features) followStates(m *machine, h int) {
+// followStates is called after each step of machine m's replica of partition h. A view costs more than most steps, so
+// it takes one only if the step was significant.
+func (f *features) followStates(m *machine, h int, significant bool) {
 	s := &m.members[h]
 	r, ok := s.Replica.(*replica.Replica)
 	if !ok {
 		return
 	}
-	before, now := s.course.states, r.States()
+	before := s.course.states
+	if !significant && before.inTable() == r.States() {
+		return
+	}
+	now := f.conditionsOf(s, h, r)
 	if now == before {
 		return
 	}
 	s.course.states = now
 	var cues []Cue
-	for _, name := range (now &^ before).Names() {
+	for _, name := range (now &^ before).names() {
 		cues = append(cues, Cue(name))
 	}
 	slices.Reverse(cues) // the first one names the change, and a stage says more than a mode
-	for _, name := range (before &^ now).Names() {
+	for _, name := range (before &^ now).names() {
 		cues = append(cues, Cue(leaving+name))
 	}
 	for _, cue := range cues {
 		f.give(cue)
 	}
-	at, v := Visit{Replica: m.ID, Cue: cues[0]}, sight{course: course{states: now, inherited: s.course.inherited}, leads: f.leaders[h] == m.ID}
+	at := Visit{Replica: m.ID, Cue: cues[0]}
+	v := sight{course: course{states: now, inherited: s.course.inherited}, leads: f.leaders[h] == m.ID, other: before}
 	if f.isNew(v) {
-		f.visit(at, h, StateSet, v.role()+strings.Join(stateNames(now), "+"))
+		f.followOwnStates(at, h, v)
 	}
 	f.followPairs(at, h, v)
+}
+
+// followOwnStates combines the states of a replica with each other, and with those that it was in before.
+func (f *features) followOwnStates(at Visit, h int, v sight) {
+	names, earlier := stateNames(v.states), stateNames(v.other)
+	for i, name := range names {
+		f.visit(at, h, OwnStates, v.role()+name)
+		for _, second := range names[i+1:] {
+			f.visit(at, h, OwnStates, v.role()+name+"+"+second)
+		}
+		if slices.Contains(earlier, name) {
+			continue
+		}
+		for _, first := range earlier {
+			f.visit(at, h, StateChange, v.role()+first+", then "+name)
+		}
+	}
 }
 
 // followPairs combines the states of a replica with those of the others.
@@ -274,9 +301,9 @@ func (v sight) role() (words string) {
 	return words
 }
 
-// stateNames names the states of a replica. It omits the mode running if the replica is in one of its stages.
-func stateNames(s replica.States) []string {
-	names := s.Names()
+// stateNames names the states of a replica. It omits the mode running if there is more to say.
+func stateNames(s conditions) []string {
+	names := s.names()
 	switch len(names) {
 	case 0:
 		return []string{"down"}

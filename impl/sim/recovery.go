@@ -89,9 +89,12 @@ func (f *fleet) Lost(p int) bool {
 
 // recovering reports whether partition h is between two incarnations, or has a machine that is not a voter.
 func (f *fleet) recovering(h int) bool {
-	l := &f.shards.lines[h]
-	votes := func(_ *machine, s *slot) bool { return s.evidence.voter && s.Incarnation > l.Ended }
-	return f.o.Design.Agrees() && f.machinesWith(h, votes) < f.o.Replicas
+	return f.machinesWith(h, func(_ *machine, s *slot) bool { return f.votes(s, h) }) < f.o.Replicas
+}
+
+// votes reports whether the replica in slot s is a voter of partition h's running incarnation. Under reset-record, every replica is.
+func (f *fleet) votes(s *slot, h int) bool {
+	return !f.o.Design.Agrees() || s.evidence.voter && s.Incarnation > f.shards.lines[h].Ended
 }
 
 // Healthy reports whether every machine runs every partition, and none of those is recovering. No replica then needs

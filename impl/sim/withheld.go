@@ -60,6 +60,28 @@ func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Mess
 	}
 }
 
+// Neglected returns a follower that lacks committed ops, although none of those has messages, or nil. A full disk does not
+// excuse that. An uncommitted op of the leader does, because it may be an append that travels with the others.
+func (c *Cluster) Neglected() *Obstacle {
+	for _, h := range c.Live() {
+		log, leader := &c.shards.lines[h].commits, c.Leader(h)
+		if leader == 0 || c.Member(leader, h).View().Last > log.last {
+			continue
+		}
+		for id := 1; id <= c.o.Replicas; id++ {
+			r := c.Member(id, h)
+			if r == nil {
+				continue
+			}
+			if v := r.View(); v.Incarnation == log.incarnation && max(log.lastAppend, v.Base) <= v.Committed && v.Last < log.last {
+				return c.replicaObstacle("ops-withheld", id, h,
+					"replica %d of partition %d has every message, but has not received the committed ops %d to %d", id, h, v.Last+1, log.last)
+			}
+		}
+	}
+	return nil
+}
+
 // checkWithheld fails the run if a commit shows that the leader has sent an append to a full disk which it did not need.
 func (k *inspector) checkWithheld(e *observe.Event) {
 	s := &k.machines[e.Replica].members[e.Partition]

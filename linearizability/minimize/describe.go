@@ -184,7 +184,7 @@ func faultText(f *faults.Fault) string {
 	if f.When != "" {
 		words += ", at the next " + string(f.When)
 	}
-	if f.Kind == faults.Seal || f.Kind == faults.StopRequests || f.Kind == faults.Reseed {
+	if slices.Contains([]faults.Kind{faults.Seal, faults.StayDown, faults.StopRequests, faults.PurgeNext, faults.Reseed}, f.Kind) {
 		return words
 	}
 	return fmt.Sprintf("%s, for %d ms", words, f.For)

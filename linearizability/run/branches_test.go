@@ -15,6 +15,7 @@ import (
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/run/faults"
+	"purgelab/model/op"
 )
 
 func withFeatures(t *testing.T, s Settings) *Result {
@@ -55,7 +56,8 @@ func TestFeaturesNameStatesAndActions(t *testing.T) {
 		}
 	}
 	require.Subset(t, families, map[string]sim.Family{
-		"joining": sim.StateSet, "joining beside running": sim.StatePair, "joining: Joined": sim.StateAction, "PowerLoss, Rejoin": sim.ActionPair,
+		"leader purging": sim.OwnStates, "joining, then running": sim.StateChange,
+		"joining": sim.OwnStates, "joining beside running": sim.StatePair, "joining: Joined": sim.StateAction, "PowerLoss, Rejoin": sim.ActionPair,
 	})
 }
 
@@ -80,6 +82,20 @@ func TestRequestsStopAtAState(t *testing.T) {
 	stop, joined := r.Trace[firstEvent(t, r, observe.Rejoin)].Time, r.Trace[firstEvent(t, r, observe.Joined)].Time
 	require.Less(t, r.Workload.Last()/sim.Millisecond, stop+50, "a client may finish its pause")
 	require.True(t, slices.ContainsFunc(r.History, func(e history.Event) bool { return e.Time > joined }), "the final reads follow")
+}
+
+func TestPlanCanAskForPurges(t *testing.T) {
+	purge := faults.Fault{At: 500, Kind: faults.PurgeNext}
+	purgesSoonAfter := func(p *faults.Plan) (n int) {
+		for _, s := range requirePass(t, Settings{Seed: 1, Ops: 60, Clients: 2, Tune: "election-ticks=10", Plan: p}).Workload.Steps {
+			if ms := s.At / sim.Millisecond; s.Request.Kind == op.Purge && purge.At <= ms && ms < purge.At+50 {
+				n++
+			}
+		}
+		return n
+	}
+	require.Zero(t, purgesSoonAfter(planOf()))
+	require.GreaterOrEqual(t, purgesSoonAfter(planOf(purge, purge, purge)), 3)
 }
 
 // No machine loses power in this run, so only a trial can show the missing fsync.

@@ -56,8 +56,10 @@ type filling struct {
 	removals []op.Request
 
 	// In a run with rushes.
-	faulty  bool // the planned faults go on
-	stopped minority
+	faulty   bool // the planned faults go on
+	lastRush bool
+	recalled []int // the machines that the plan had left down when its faults ended
+	stopped  minority
 }
 
 func (m *simulation) newFilling(s *Settings, smallest int64) *filling {

@@ -19,10 +19,10 @@ type minority struct {
 	restarts int // of other machines, before they stopped
 }
 
-// stopMinority does that in two rushes out of three.
+// stopMinority does that in the last rush of two runs out of three. If the plan has left machines down, it always stops those.
 func (f *filling) stopMinority(ctx context.Context) (stuck *sim.Obstacle, err error) {
 	c, n := f.cluster, f.settings.Replicas
-	if n == 1 || f.rand.IntN(3) == 0 {
+	if isLast := f.lastRush || f.script.stopped; !isLast || n == 1 || f.rand.IntN(3) == 0 && !c.Faults.AnyAbsent() {
 		return nil, nil
 	}
 	f.endFaults()
@@ -39,6 +39,9 @@ func (f *filling) stopMinority(ctx context.Context) (stuck *sim.Obstacle, err er
 	f.stopped = minority{ids: f.rand.Perm(n)[:n/2], restarts: c.Effects.Restarts}
 	for i := range f.stopped.ids {
 		f.stopped.ids[i]++
+	}
+	if f.recalled != nil {
+		f.stopped.ids = f.recalled
 	}
 	c.Faults.LeaveDown(f.stopped.ids)
 	if n > 3 || f.rand.IntN(2) == 0 {

@@ -44,12 +44,12 @@ var exploredRegressions = []regression{
 	{
 		name:     "a replica discards after it has dropped a journal file without ops",
 		settings: Settings{Seed: 4234208, Explore: true},
-		shows:    []string{"running: Discard", "discarded: Checkpoint"},
+		shows:    []string{"full: Discard", "discarded: Checkpoint"},
 	},
 	{
 		name:     "the journal's copy of discarded messages takes the room of the others",
 		settings: Settings{Seed: 4575530, Explore: true},
-		shows:    []string{"leader awaiting-room: Discard", "leader recovering+discarded+awaiting-room"},
+		shows:    []string{"leader awaiting-room: Discard", "leader discarded+awaiting-room"},
 	},
 	{
 		name:     "a repeated purge follows one that a crash kept from being reported",
@@ -80,7 +80,7 @@ var exploredRegressions = []regression{
 	{
 		name:     "a disk shrinks below its reserve",
 		settings: smallDisks(6805995),
-		shows:    []string{"running: CommitInstall", "fullDiskRemovals"},
+		shows:    []string{"receiving: CommitInstall", "fullDiskRemovals"},
 	},
 	{
 		name:     "a purge without a session has another copy in flight",

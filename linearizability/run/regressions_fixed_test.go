@@ -16,7 +16,7 @@ var fixedRegressions = []regression{
 		settings: Settings{
 			Seed: 58, Replicas: 1, Design: "reset-record", Faults: "process", Tune: "checkpoint-ops=1,segment-bytes=64",
 		},
-		shows: []string{"leader running: UnlinkSegments", "process-crash"},
+		shows: []string{"leader purging: UnlinkSegments", "process-crash"},
 	},
 	{
 		name: "a clean shutdown precedes the power loss that restarts op numbers",
@@ -46,7 +46,7 @@ var fixedRegressions = []regression{
 				diskFault(494, 151, "fail-after label=purge.reset nth=5", 1),
 			}},
 		},
-		shows: []string{"leader running: Filtered append", "SyncSegments, PowerLoss", "disk-fault"},
+		shows: []string{"leader purging: Filtered append", "SyncSegments, PowerLoss", "disk-fault"},
 	},
 	{
 		name: "a consumer resumes at a bookmark that its reset-record leader got in a snapshot",
@@ -55,7 +55,7 @@ var fixedRegressions = []regression{
 			Tune: "async-fsync=1,preallocate=1,fsync-ms=20,election-ticks=10,bookmark-weight=3,keys=2,prompt-removal=1,full-disks=30," +
 				"plane-heartbeat=3,purge-retries=20,read-back=1,lossy-fsync=1,agreed-floors=1",
 		},
-		shows: []string{"running: CommitInstall", "running: ResetRecord", "elect"},
+		shows: []string{"receiving: CommitInstall", "purging: ResetRecord", "elect"},
 	},
 	{
 		name: "the longest log cannot be replayed without discarded timestamps",

@@ -86,7 +86,7 @@ func shownBy(t *testing.T, r *Result) map[string]bool {
 		for _, name := range []string{v.Feature, own, strings.TrimPrefix(own, "leader "), strings.Replace(v.Feature, "leader ", "", 1), action} {
 			shown[name] = true
 		}
-		if v.Family == sim.StateSet {
+		if v.Family == sim.OwnStates {
 			for state := range strings.SplitSeq(strings.TrimPrefix(own, "leader "), "+") {
 				shown[state] = true
 			}

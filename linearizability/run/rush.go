@@ -16,7 +16,8 @@ import (
 //  1. The disks shrink to the sizes of fulldisk.go.
 //  2. Between their ordinary requests, all clients append to every partition, poll by time and delete a few messages.
 //     Meanwhile another program takes the free space of some disks, machines crash, and leaders change.
-//  3. In the last rush, a minority of the machines usually stops; see minority.go.
+//  3. In the last rush, a minority of the machines usually stops; see minority.go. If the plan has stopped the requests, that
+//     rush is the last, and the disks may first stay full for some seconds.
 //  4. One client purges each partition, while the other program keeps its space. Every replica must catch up.
 //  5. The other program leaves. No disk may stay full. The disks then grow again, and the workload goes on.
 //
@@ -32,6 +33,8 @@ const (
 	rushRequests, rushTicks = 48, 60
 	// faultyTicks is how long a step may take before the faults end.
 	faultyTicks = 300
+	// stayFullTicks is the longest time for which full disks wait for their purge. It outlasts the timers of a replica.
+	stayFullTicks = 500
 )
 
 // errUnsound ends a rush once a fault has corrupted a disk. The replica needs room to rejoin, which no removal makes.
@@ -92,11 +95,8 @@ func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *si
 		}
 		c.Faults.ShrinkDisks(f.diskSizes(s.rushDiskBytes()))
 		m.script.paused = true
-		if k == n {
-			stuck, err = inTurn(ctx, f.rush, f.stopMinority, f.purgeAll)
-		} else {
-			stuck, err = inTurn(ctx, f.rush, f.purgeAll)
-		}
+		f.lastRush = k == n
+		stuck, err = inTurn(ctx, f.rush, f.stayFull, f.stopMinority, f.purgeAll)
 		c.Faults.EnlargeDisks()
 		m.script.rush, m.script.orders, f.removals = nil, nil, nil
 		if errors.Is(err, errUnsound) { // a purge without a session must end first, because each of its retries may take effect
@@ -138,6 +138,7 @@ func (f *filling) endFaults() {
 	if f.faulty {
 		f.faulty = false
 		f.simulation.endFaults()
+		f.recalled = f.cluster.Faults.Recall() // an append may be in doubt; see minority.go
 	}
 }
 
@@ -174,6 +175,23 @@ func (f *filling) rushWith(ctx context.Context, requests int, disturb func()) (s
 		}
 		return c.Clients.Idle()
 	})
+}
+
+// stayFull delays the purge in half of the rushes whose requests the plan has stopped. The ops without messages must
+// meanwhile reach every replica.
+func (f *filling) stayFull(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	c := f.cluster
+	if !f.script.stopped || f.rand.IntN(2) == 0 {
+		return nil, nil
+	}
+	if err := f.pass(ctx, f.rand.Int64N(stayFullTicks), never); err != nil {
+		return nil, err
+	}
+	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Neglected() == nil })
+	if stuck != nil {
+		stuck = cmp.Or(c.Neglected(), stuck)
+	}
+	return stuck, err
 }
 
 // disturb injects one fault of a rush.

@@ -67,6 +67,12 @@ func (s *script) Next(client int, at int64) (sim.Order, bool) {
 	return s.nextOfWorkload(client, at)
 }
 
+// Stop implements faults.Requests.
+func (s *script) Stop() { s.stopped = true }
+
+// PurgeNext implements faults.Requests. A workload from a file already has that purge.
+func (s *script) PurgeNext() { s.work.PurgeNext() }
+
 // nextInRush mixes requests of the workload among those of the rush.
 func (s *script) nextInRush(client int, at int64) (sim.Order, bool) {
 	if s.rush.yields() {

@@ -107,7 +107,7 @@ func (r *Result) searchReport() *search.Report {
 	for i := range visits {
 		visits[i].Feature += " (" + cluster + ")"
 	}
-	return &search.Report{Work: max(1, r.work), Visits: visits, Failed: r.Verdict == verdict.Fail}
+	return &search.Report{Work: max(1, r.work), Visits: visits, Failed: r.Verdict == verdict.Fail && !r.Expected()}
 }
 
 // shortenReplay gives a failure of a search the command that has only the search's flags and the run's recipe. The run's

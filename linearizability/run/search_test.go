@@ -86,6 +86,6 @@ func TestSearchReachesMoreStatesThanSeeds(t *testing.T) {
 	for family := range sim.Families {
 		t.Logf("family %d: %d features by the search, and %d by independent seeds", family, len(found[family]), len(bySeeds[family]))
 	}
-	require.Greater(t, len(found[sim.StateSet]), len(bySeeds[sim.StateSet]))
+	require.Greater(t, len(found[sim.OwnStates]), len(bySeeds[sim.OwnStates]))
 	require.Greater(t, len(found[sim.StatePair]), len(bySeeds[sim.StatePair]))
 }

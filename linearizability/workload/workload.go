@@ -78,6 +78,7 @@ type Workload struct {
 	recreations int
 	unknown     int // mutations that timed out or still may
 	payloads    int
+	duePurges   int // see PurgeNext
 	// unconditional turns off expected positions in purges.
 	unconditional bool
 	reread        []int         // per client: partitions still to be read after a fault
@@ -128,6 +129,9 @@ type Choice struct {
 
 // WithoutConditions turns off conditional purges, for a system that lacks them.
 func (w *Workload) WithoutConditions() { w.unconditional = true }
+
+// PurgeNext makes the next operation a purge.
+func (w *Workload) PurgeNext() { w.duePurges++ }
 
 // Issued returns the number of operations generated.
 func (w *Workload) Issued() int { return w.issued }
@@ -217,6 +221,12 @@ func (w *Workload) Next(client int) (Choice, bool) {
 	if w.issued >= w.o.Ops {
 		return Choice{}, false
 	}
+	if w.duePurges > 0 {
+		w.duePurges--
+		w.issued++
+		p := &w.partitions[w.rand.IntN(len(w.partitions))]
+		return w.complete(p, Choice{Request: samplePurge(w, p)}), true
+	}
 	if len(w.readBack) > 0 {
 		r := w.readBack[0]
 		w.readBack = w.readBack[1:]
@@ -245,19 +255,24 @@ func (w *Workload) Next(client int) (Choice, bool) {
 	if w.o.FillFirst {
 		c.Request = w.fillFirst(p, c.Request)
 	}
+	return w.complete(p, c), true
+}
+
+// complete chooses how to send a request to partition p.
+func (w *Workload) complete(p *partition, c Choice) Choice {
 	p.settled++
 	if c.Request.Kind == op.Purge {
 		p.race, p.settled = 4*w.o.Clients, 0
 	}
 	if w.noAck(c.Request) {
 		c.NoAck = true
-		return c, true
+		return c
 	}
 	c.Patience = w.timeout(c.Request.Mutates())
 	if c.Request.Kind == op.Purge && w.o.Accepted > 0 {
 		w.acknowledge(&c)
 	}
-	return c, true
+	return c
 }
 
 func (w *Workload) pick(p *partition, total int, weight func(*family) int) *op.Request {

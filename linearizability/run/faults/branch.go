@@ -10,8 +10,9 @@ import (
 )
 
 // A branch changes a plan from some moment on, so the run is the same until then. It reseeds the run, and adds trials on the
-// replica concerned and usually one or two moves: faults that begin at once. It then ends the requests at once, ends them
-// a little later, or lets the rest of the plan go on. What a branch draws may change between releases.
+// replica concerned and usually one or two moves: faults that begin at once. It may also leave a minority down, and
+// ask for purges. It then ends the requests at once, ends them a little later, or lets the rest of the plan go on.
+// What a branch draws may change between releases.
 
 // Moment is where a run branches.
 type Moment struct {
@@ -43,6 +44,7 @@ var moves = []struct {
 	{3, (*fork).failCalls},
 	{2, (*fork).corrupt},
 	{2, (*fork).cutOff},
+	{1, (*fork).slowDown},
 	{1, (*fork).changeLeader},
 	{2, (*fork).repeatPast},
 	{5, (*fork).borrow},
@@ -85,13 +87,15 @@ func (b *fork) draw() (added []Fault, keepsRest bool) {
 	const trialSpan = 2000 // milliseconds, enough for a rejoin or a new incarnation
 	r := b.r
 	checks := []Fault{{For: trialSpan, Kind: Trials, Replicas: b.own(), Draw: r.Uint64N(1 << 30)}, {Kind: Reseed, Draw: r.Uint64N(1 << 30)}}
+	if r.IntN(3) == 0 {
+		checks = append(checks, b.dependOn()...)
+	}
 	added = append(checks, b.move()...)
 	if r.IntN(3) == 0 {
-		delay := b.shortly()
-		for _, f := range b.move() {
-			f.At += delay
-			added = append(added, f)
-		}
+		added = append(added, delayed(b.shortly(), b.move())...)
+	}
+	if r.IntN(3) == 0 {
+		added = append(added, delayed(oneOf(r, 0, b.shortly()), b.purge())...)
 	}
 	switch n := r.IntN(10); {
 	case b.When != "" && (n < 2 || len(added) == len(checks)):
@@ -102,6 +106,13 @@ func (b *fork) draw() (added []Fault, keepsRest bool) {
 		return append(added, Fault{At: stop, Kind: StopRequests}), b.When == "" // the rare state may need the rest of the plan
 	}
 	return added, true
+}
+
+func delayed(ms int64, list []Fault) []Fault {
+	for i := range list {
+		list[i].At += ms
+	}
+	return list
 }
 
 // move draws a move. One in four aims at a random replica, since a rare state may matter only when another replica needs this one.
@@ -184,6 +195,20 @@ func (b *fork) cutOff() []Fault {
 	f.Replicas = b.own()
 	return []Fault{f}
 }
+
+func (b *fork) slowDown() []Fault { return []Fault{draw(Storm, All, b.Replicas, 0, b.r)} }
+
+// dependOn leaves a minority of other machines down, so that no op commits without the replica concerned.
+func (b *fork) dependOn() (list []Fault) {
+	others := slices.DeleteFunc(pickReplicas(b.Replicas, b.Replicas, b.r), func(id int) bool { return id == b.Replica })
+	for _, id := range others[:(b.Replicas-1)/2] {
+		list = append(list, Fault{Kind: StayDown, Replicas: []int{id}})
+	}
+	return list
+}
+
+// purge has the clients send up to three purges in a row.
+func (b *fork) purge() []Fault { return slices.Repeat([]Fault{{Kind: PurgeNext}}, 1+b.r.IntN(3)) }
 
 // changeLeader lets the replica lead, so that clients and followers depend on its state, or crashes the leader.
 func (b *fork) changeLeader() []Fault {

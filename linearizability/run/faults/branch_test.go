@@ -38,7 +38,9 @@ func TestBranchKeepsThePastAndActsAtOnce(t *testing.T) {
 				continue
 			}
 			atOnce[f.Kind]++
-			if f.Kind != Trials && len(f.Replicas) > 0 && target.Replicas > 1 {
+			if f.Kind == StayDown {
+				require.NotEqual(t, m.Replica, f.Replicas[0], "the replica concerned must be needed")
+			} else if f.Kind != Trials && len(f.Replicas) > 0 && target.Replicas > 1 {
 				aimed++
 				if f.Replicas[0] == m.Replica {
 					onTheReplica++
@@ -52,7 +54,7 @@ func TestBranchKeepsThePastAndActsAtOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, p, parsed)
 	}
-	for _, k := range []Kind{Seal, StopRequests, Reseed, PowerLoss, CrashAt, DiskFault, Rot, Partition, Elect} {
+	for _, k := range []Kind{Seal, StayDown, StopRequests, PurgeNext, Reseed, Storm, PowerLoss, CrashAt, DiskFault, Rot, Partition, Elect} {
 		require.Positive(t, atOnce[k], k)
 	}
 	require.InDelta(t, 0.7, float64(onTheReplica)/float64(aimed), 0.1, "most faults aim at the replica, and the others must occur")

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/sim"
 )
 
-// This file has the entries of a plan that check a state before it can heal: Seal, Trials and StopRequests. Reseed
-// lets a run leave that state in another way.
+// This file has the entries of a plan that check a state before it can heal: Seal, Trials, StayDown and StopRequests.
+// PurgeNext and Reseed let a run leave that state in another way.
 
 func (f *Fault) checkCue() error {
 	if f.When != "" && !slices.Contains(sim.Cues(), f.When) {
@@ -53,9 +53,22 @@ func (in *Injection) makeTrials(f *Fault, ids []int) {
 }
 
 func (in *Injection) stopRequests(*Fault, []int) {
-	if in.StopRequests != nil {
-		in.StopRequests()
+	if in.Requests != nil {
+		in.Requests.Stop()
 		in.countEffect(StopRequests)
+	}
+}
+
+func (in *Injection) purgeNext(*Fault, []int) {
+	if in.Requests != nil {
+		in.Requests.PurgeNext()
+		in.countEffect(PurgeNext)
+	}
+}
+
+func (in *Injection) stayDown(_ *Fault, ids []int) {
+	if in.c.Faults.StayDown(ids[0]) {
+		in.countEffect(StayDown)
 	}
 }
 

@@ -61,7 +61,7 @@ func TestClassesUseTheirKinds(t *testing.T) {
 	for _, k := range Kinds {
 		if k.spec().draw.weight > 0 {
 			require.Positive(t, seen[Rare][k], k)
-		} else if k == Seal || k.spec().harmless { // only a branch draws them
+		} else if k == Seal || k == StayDown || k.spec().harmless { // only a branch draws them
 			require.Zero(t, seen[All][k]+seen[Rare][k], k)
 		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect && k != RotAtRest { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers, RotAtRest
 			require.Positive(t, seen[All][k], k)

@@ -7,8 +7,8 @@ import (
 // Injection executes a plan on a cluster. It counts only the faults that took effect, such
 // as a partition that dropped a message or a crash that hit a running machine.
 type Injection struct {
-	// StopRequests, if not nil, ends the workload for a fault of that kind.
-	StopRequests func()
+	// Requests, if not nil, takes the faults of the kinds StopRequests and PurgeNext.
+	Requests Requests
 
 	c       *sim.Cluster
 	plan    *Plan
@@ -17,6 +17,12 @@ type Injection struct {
 	base    sim.DiskSpeed
 	open    []*repair
 	stopped bool
+}
+
+// Requests is the workload of a run, as far as a plan can change it.
+type Requests interface {
+	Stop()
+	PurgeNext()
 }
 
 // repair holds the action that undoes one injected fault.

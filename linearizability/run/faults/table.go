@@ -85,6 +85,11 @@ const (
 	// StopRequests ends the workload. The cluster must answer the open requests, and catch up without a further write.
 	// The fault has no `for`.
 	StopRequests Kind = "stop-requests"
+	// StayDown kills the replica's process, and keeps it down until the others have come to rest without it. It restarts
+	// earlier if they are no longer a majority of undamaged voters.
+	StayDown Kind = "stay-down"
+	// PurgeNext makes the next request of a generated workload a purge.
+	PurgeNext Kind = "purge-next"
 	// Reseed lets `draw` determine the delays, the power losses and the last phases of the rest of the run. It has no `for`,
 	// and takes effect even after the faults have ended.
 	Reseed Kind = "reseed"
@@ -162,6 +167,8 @@ var table = []kind{
 	{name: Seal, label: "partitions sealed", replicas: noReplicas, check: (*Fault).checkUntimed, inject: (*Injection).seal},
 	{name: Trials, label: "trials on copies of the disk", replicas: oneReplica, harmless: true, inject: (*Injection).makeTrials},
 	{name: StopRequests, label: "requests stopped", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).stopRequests},
+	{name: StayDown, label: "machine left down", replicas: oneReplica, crashes: true, check: (*Fault).checkUntimed, inject: (*Injection).stayDown},
+	{name: PurgeNext, label: "purge requested", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).purgeNext},
 	{name: Reseed, label: "generators reseeded", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).reseed},
 }
 

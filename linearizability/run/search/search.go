@@ -30,7 +30,7 @@ const (
 	// return later to what they find.
 	minRound, maxRound = 64, 2048
 	// seedPercent is the share of independent seeds in the later rounds. They bring new settings.
-	seedPercent = 25
+	seedPercent = 15
 )
 
 // State is the progress of a search. It can be saved as JSON after any run.
@@ -71,7 +71,7 @@ type Report struct {
 	Work int64 `json:"work"`
 	// Visits are those since the run's last branch.
 	Visits []sim.Visit `json:"visits"`
-	// Failed is set if the run has violated a property. Its branches would mostly repeat that.
+	// Failed is set if the run has a violation that is not expected. Its branches would mostly repeat that.
 	Failed bool `json:"failed,omitempty"`
 }
 
