@@ -289,7 +289,7 @@ minimize: build ## shrink one failing run per defect: out/minimize.md
 	$(BIN) minimize --defects $(OUT)/minimize.md
 
 matrix: tools ## recompute the guarantee matrix and its embedded data (about 45 minutes): out/matrix.md
-	$(BIN) matrix --out docs/guarantees.md --state $(OUT)/matrix
+	$(BIN) matrix --force --out docs/guarantees.md --state $(OUT)/matrix
 	$(GO) run ./cmd/purgelab matrix --embedded --out $(OUT)/matrix.md >/dev/null
 
 vectors: tools ## generate the built-in test vectors again, after a change of their modules (about 3 minutes)

@@ -88,7 +88,7 @@ var arrows = []arrow{
 		From: []string{"traces/vectors/driver/judge"}, Only: []string{"traces/vectors", "traces/vectors/adapter", "internal/excerpt"},
 		Why: "the judgement of a view knows no disk and no schedule",
 	}, {
-		From: []string{"traces/vectors/known"}, Only: []string{"internal/excerpt", "internal/textfile"},
+		From: []string{"traces/vectors/known"}, Only: []string{"internal/excerpt", "internal/output", "internal/textfile"},
 		Why: "a list of known failures also serves runs that are no vectors",
 	}, {
 		From: []string{"traces/vectors/driver/powerloss"}, Only: []string{"impl/vfs/powerfs"},

@@ -28,6 +28,7 @@ var writers = []struct {
 	{"check h.csv --certificate out/order --html out/page.html --junit out/junit.xml", "junit.xml order page.html"},
 	{"report input --out out/page.html", "page.html"},
 	{"trace generate --seed 1 --ops 5 --out out", "trace-1.ndjson"},
+	{"vectors run --replica --case purge-001 --write-known out/known.txt", "known.txt"},
 }
 
 // otherWriters says why a flag has no row in writers.
@@ -39,7 +40,6 @@ var otherWriters = map[string][]string{
 	"it holds progress, which it reads":   {"matrix --state"},
 	"TestEditedOutputsOfTLCStay":          {"spec check --keep", "trace validate --keep", "trace behaviours --out"},
 	"TestShippedSuitesNeedNoJava":         {"vectors generate --out"},
-	"its own tests":                       {"vectors run --write-known"},
 }
 
 func TestEveryOutputFlagIsListed(t *testing.T) {
@@ -110,6 +110,13 @@ func requireEditsStay(t *testing.T, command string, edits map[string]func([]byte
 		}
 		require.NoError(t, os.WriteFile(file, slices.Concat(original, []byte("\n")), 0o644))
 		require.Equal(t, want, run("--force"), "%s\n%s", name, &printed)
+
+		// This is the file of an earlier release.
+		require.NoError(t, output.Remove(file, output.Claimed))
+		require.NoError(t, os.WriteFile(file, output.TrimChecksum(original), 0o644))
+		require.Equal(t, refused, run(), "%s\n%s", name, &printed)
+		require.Contains(t, printed.String(), name+" has no checksum")
+		require.Equal(t, want, run("--force"), "%s\n%s", name, &printed)
 	}
 	require.Equal(t, want, run(), printed.String())
 }
@@ -124,7 +131,7 @@ func TestEditedOutputsStay(t *testing.T) {
 			require.Equal(t, exitPass, execute(t.Context(), strings.Fields("run --seed 1 --ops 5 --out input"), &bytes.Buffer{}, os.Stderr))
 			requireEditsStay(t, w.command, edits, func(names []string) []string {
 				require.Equal(t, w.files, strings.Join(names, " "))
-				return slices.DeleteFunc(names, func(name string) bool { return name == "sweep.json" }) // saved progress
+				return names
 			})
 		})
 	}
@@ -156,7 +163,14 @@ func TestEditedFilesOfSlowCommandsStay(t *testing.T) {
 	table := func(f tableFile, text string) func(string) error {
 		return func(file string) error { return f.write(file, func(string) string { return text }) }
 	}
+	section := func(file string) error {
+		if !fileExists(file) {
+			require.NoError(t, os.WriteFile(file, []byte("My page\n"+teethFile.begin+"page.md -->\n"+markEnd+"\n"), 0o644))
+		}
+		return table(teethFile, "| word |\n")(file)
+	}
 	for name, write := range map[string]func(string) error{
+		"section":  section,
 		"teeth":    table(teethFile, "| defect | design | breaks |\n|---|\n| word |\n\nControls:\n\n- none\n"),
 		"reasons":  table(reasonsFile, "| defect | reported classes |\n|---|\n| word |\n\n1 of 1\n"),
 		"defects":  table(minimizeFile, "| defect | design | violated |\n|---|\n| word |\n\n1 of 1\n\nEach minimized run:\n\n- one\n"),

@@ -16,7 +16,7 @@ var outputFlags = []string{"certificate", "defects", "html", "junit", "keep", "o
 func addForce(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	if flags.Lookup("force") == nil && slices.ContainsFunc(outputFlags, func(name string) bool { return flags.Lookup(name) != nil }) {
-		flags.Bool("force", false, "replace output files that you have edited")
+		flags.Bool("force", false, "replace output files that you have edited, or that have no checksum")
 		markNotReplayed(flags, "force")
 	}
 	for _, below := range cmd.Commands() {

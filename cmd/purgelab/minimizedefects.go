@@ -33,7 +33,7 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	if dir == f.defects {
 		return usageError("--defects %s: needs an extension such as .md, because the runs are saved in a directory named without it", f.defects)
 	}
-	if err := prepareOutput("defects", f.defects, minimizeFile.kind()); err != nil {
+	if err := minimizeFile.prepare("defects", f.defects); err != nil {
 		return err
 	}
 	state := dir + ".tried"

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/internal/batch"
+	"purgelab/internal/output"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -93,7 +94,8 @@ func TestSweepResumesOnlyItsOwnResults(t *testing.T) {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.Contains(t, string(text), old)
-		require.NoError(t, os.WriteFile(file, bytes.Replace(text, []byte(old), []byte(new), 1), 0o644))
+		defer output.Force()() // the result must count as purgelab's
+		require.NoError(t, output.Stream(file, output.Unedited, output.Bytes(bytes.Replace(text, []byte(old), []byte(new), 1))))
 	}
 	interrupt := func() { edit("out/sweep.json", `[true,true],"runs":2`, `[true,false],"runs":1`) }
 	require.NoError(t, os.WriteFile("plan.json", []byte(`{"network": {"loss": 0.01}}`), 0o644))

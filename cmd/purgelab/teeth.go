@@ -69,7 +69,7 @@ Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided
 			if reasons != "" {
 				return teethReasons(cmd, o, reasons)
 			}
-			if err := prepareOutput("out", out, teethFile.kind()); err != nil {
+			if err := teethFile.prepare("out", out); err != nil {
 				return err
 			}
 			o.Tool = func(context.Context) (tlc.Tool, error) { return locateTLC(cmd) }

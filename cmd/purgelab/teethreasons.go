@@ -16,7 +16,7 @@ const wrongHistories = 10
 // teethReasons implements "purgelab teeth --reasons". It switches on each known bug, checks that the
 // history checker names the expected kind of violation, and writes the results to file as a table.
 func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
-	if err := prepareOutput("reasons", file, reasonsFile.kind()); err != nil {
+	if err := reasonsFile.prepare("reasons", file); err != nil {
 		return err
 	}
 	b := newBar(cmd.ErrOrStderr(), 1, "reasons")

@@ -82,7 +82,7 @@ malformed file or a malformed reply.`,
 	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+strings.Join(waivableNames(), ", "))
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
-	flags.BoolVar(&f.force, "force", false, "let --write-known replace a list that has your comments")
+	flags.BoolVar(&f.force, "force", false, "let --write-known replace a list that you have edited")
 	flags.StringVar(&f.out, "out", "", "save each failure's requests and report below this `directory`, and its disk beside it")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
@@ -181,7 +181,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 
 // knownKind says which file --write-known may replace.
 func (f *vectorsRun) knownKind() output.Kind {
-	return output.Forceable(output.Kind{Name: "a list as --write-known wrote it", Matches: known.IsWritten}, f.force)
+	return output.Forceable(known.Kind, f.force)
 }
 
 // listFailures writes the list of known failures. A run that has ended early only adds to the lines that the file has.

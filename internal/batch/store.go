@@ -91,20 +91,11 @@ func Open[V any](file, owner string) (*Store[V], error) {
 }
 
 func (s *Store[V]) create(owner string) error {
-	return s.writeLine(output.Create, header{&owner})
-}
-
-func (s *Store[V]) writeLine(open func(string, output.Kind) (*output.File, error), v any) error {
-	line, err := json.Marshal(v)
+	line, err := json.Marshal(header{&owner})
 	if err != nil {
 		return err
 	}
-	f, err := open(s.file, output.Claimed) // Open has checked the file
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(line, '\n'))
-	return errors.Join(err, f.Close())
+	return output.WriteFile(s.file, append(line, '\n')) // Open has checked the file
 }
 
 // Get returns the latest result that was stored under key.
@@ -123,7 +114,11 @@ func (s *Store[V]) Put(key string, result V) error {
 	if s.file == "" {
 		return nil
 	}
-	return s.writeLine(output.Append, entry[V]{&key, &result})
+	line, err := json.Marshal(entry[V]{&key, &result})
+	if err != nil {
+		return err
+	}
+	return output.Append(s.file, output.Claimed, append(line, '\n'))
 }
 
 // Build identifies this build by a hash of the running executable, since all uncommitted edits of a

@@ -18,41 +18,49 @@ import (
 //
 //	"history.jsonl" 5f0c3a9be1d27c44
 //
-// A file is unlisted while it changes, so a killed command leaves nothing that seems edited.
+// A file has the lines of its old and its new contents while it changes, so a killed command leaves nothing that seems edited.
 const ChecksumsFile = ".purgelab-checksums"
 
 // maxChecksumsMiB allows for millions of files.
 const maxChecksumsMiB = 256
 
-// listedChecksum returns "" unless the file is listed.
-func listedChecksum(path string) (string, error) {
-	defer lockDirectory(filepath.Dir(path))()
+// listedChecksums returns none unless the file is listed.
+func listedChecksums(path string) (checksums []string, _ error) {
+	path = resolved(path)
 	lines, err := readChecksums(path)
 	for _, line := range lines {
 		if checksum, found := strings.CutPrefix(line, linePrefix(path)); found {
-			return strings.TrimSpace(checksum), nil
+			checksums = append(checksums, strings.TrimSpace(checksum))
 		}
 	}
-	return "", err
+	return checksums, err
 }
 
-// list stores the checksum of a file that has just been written, if its kind needs that.
-func (k Kind) list(path string) error {
-	if info, err := os.Stat(path); !k.listed || err != nil || !info.Mode().IsRegular() {
-		return nil
+// listAround lists the new checksum of a file, calls change to give it those contents, and then drops its old checksum.
+func listAround(path, checksum string, sync bool, change func() error) error {
+	old, err := listedChecksums(path)
+	if err != nil {
+		return err
 	}
-	return setChecksum(path, Checksum(path))
+	if err := setChecksums(path, sync, append(old, checksum)...); err != nil {
+		return err
+	}
+	if err := change(); err != nil {
+		return err
+	}
+	return setChecksums(path, sync, checksum)
 }
 
 func unlist(path string) error {
-	if _, err := os.Lstat(checksumsBeside(path)); err != nil {
+	if _, err := os.Lstat(checksumsBeside(resolved(path))); err != nil {
 		return nil
 	}
-	return setChecksum(path, "")
+	return setChecksums(path, false)
 }
 
-// setChecksum replaces the line of a file, or removes it if checksum is "".
-func setChecksum(path, checksum string) error {
+// setChecksums replaces the lines of a file.
+func setChecksums(path string, sync bool, checksums ...string) error {
+	path = resolved(path)
 	defer lockDirectory(filepath.Dir(path))()
 	old, err := readChecksums(path)
 	if err != nil {
@@ -60,9 +68,10 @@ func setChecksum(path, checksum string) error {
 	}
 	prefix := linePrefix(path)
 	lines := slices.DeleteFunc(slices.Clone(old), func(line string) bool { return strings.HasPrefix(line, prefix) })
-	if checksum != "" {
-		place, _ := slices.BinarySearch(lines, prefix)
-		lines = slices.Insert(lines, place, prefix+checksum)
+	for _, checksum := range checksums {
+		if place, found := slices.BinarySearch(lines, prefix+checksum); !found {
+			lines = slices.Insert(lines, place, prefix+checksum)
+		}
 	}
 	switch {
 	case slices.Equal(lines, old):
@@ -70,7 +79,23 @@ func setChecksum(path, checksum string) error {
 	case len(lines) == 0:
 		return os.Remove(checksumsBeside(path))
 	}
-	return os.WriteFile(checksumsBeside(path), []byte(strings.Join(lines, "\n")+"\n"), 0o666)
+	f, err := newPending(checksumsBeside(path))
+	if err != nil {
+		return err
+	}
+	defer f.Cleanup()
+	if _, err := f.WriteString(strings.Join(lines, "\n") + "\n"); err != nil {
+		return err
+	}
+	return f.commit(sync)
+}
+
+// resolved follows symbolic links, so that a file has one checksum under all its names.
+func resolved(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return path
 }
 
 // readChecksums returns the lines of the ChecksumsFile beside a file, if there is one.
@@ -86,8 +111,8 @@ func checksumsBeside(path string) string { return filepath.Join(filepath.Dir(pat
 
 func linePrefix(path string) string { return strconv.Quote(filepath.Base(path)) + " " }
 
-// lockDirectory keeps other goroutines and commands from the directory's ChecksumsFile. On a file system without locks,
-// one of them may drop the line of another, whose file then counts as one without a checksum.
+// lockDirectory keeps other goroutines and commands from changing the directory's ChecksumsFile. On a file system without locks,
+// one of them may drop the line of another, whose file then needs --force.
 func lockDirectory(dir string) (unlock func()) {
 	f, err := os.Open(dir)
 	if err != nil {

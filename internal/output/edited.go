@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
@@ -13,7 +15,7 @@ import (
 
 // purgelab tells an edited file by the checksum that it has stored with the file: in a comment on the last line, or, if
 // the format has no comments, in the directory's ChecksumsFile. A file without one, such as an earlier release has
-// written, is judged only by Kind.Matches.
+// written, may have been edited, and is treated so.
 
 // forcing counts the commands that have the flag --force.
 var forcing atomic.Int32
@@ -24,15 +26,24 @@ func Force() (release func()) {
 	return func() { forcing.Add(-1) }
 }
 
-// ErrEdited marks the refusal of a file that the user has edited.
-var ErrEdited = errors.New("has been edited, so it is not replaced; move it, or pass --force")
+// ErrEdited marks the refusal of a file that the user has edited, or may have edited.
+var ErrEdited = errors.New("been edited")
 
-// RefuseEdited returns the error for a file that the user has edited, or nil after Force.
-func RefuseEdited(path string) error {
-	if forcing.Load() > 0 {
+// The formats of the two refusals. Their arguments are the subject of the sentence, ErrEdited and the remedy.
+const (
+	edited     = "%s has %w, so it is not replaced; %s"
+	unverified = "%s has no checksum, like a copy or an output of an earlier release, and may have %w, so it is not replaced; %s"
+)
+
+// refuse returns nil after Force.
+func (k Kind) refuse(format, subject string) error {
+	switch {
+	case forcing.Load() > 0:
 		return nil
+	case k.Unforceable:
+		return Refuse(format, subject, ErrEdited, "move or remove it")
 	}
-	return Refuse("%s %w", path, ErrEdited)
+	return Refuse(format, subject, ErrEdited, "move it, or pass --force")
 }
 
 // Forceable returns the kind of files that a command may replace if its flag --force also gives up foreign files: any
@@ -45,15 +56,15 @@ func Forceable(kind Kind, force bool) Kind {
 	return kind
 }
 
-// Checksum returns the hash of a file, or "" if it cannot be read.
-func Checksum(path string) string {
+// checksumOf returns the hash of a file that further bytes follow, or "" if it cannot be read.
+func checksumOf(path string, further []byte) string {
 	f, err := os.Open(path)
 	if err != nil {
 		return ""
 	}
 	defer f.Close()
 	h := xxhash.New()
-	if _, err := io.Copy(h, f); err != nil {
+	if _, err := io.Copy(h, io.MultiReader(f, bytes.NewReader(further))); err != nil {
 		return ""
 	}
 	return hexadecimal(h.Sum64())
@@ -61,32 +72,58 @@ func Checksum(path string) string {
 
 func hexadecimal(checksum uint64) string { return fmt.Sprintf("%016x", checksum) }
 
-// isEdited reports whether a regular file of this kind differs from what purgelab wrote.
-func (k Kind) isEdited(path string) (bool, error) {
+// lists reports whether a file of this kind gets a line in ChecksumsFile. A device or a pipe does not.
+func (k Kind) lists(path string) bool {
+	info, err := os.Stat(path)
+	return k.listed && err == nil && info.Mode().IsRegular()
+}
+
+// checkUnedited returns an *Error unless a regular file of this kind is as purgelab wrote it.
+func (k Kind) checkUnedited(path string) error {
 	switch {
 	case k.comment != "":
 		text, err := os.ReadFile(path)
-		return k.contradictsItsComment(text), err
-	case k.listed:
-		want, err := listedChecksum(path)
-		return want != "" && Checksum(path) != want, err
+		if err != nil {
+			return &Error{err}
+		}
+		return k.CheckText(path, text)
+	case !k.listed:
+		return nil
 	}
-	return false, nil
+	switch listed, err := listedChecksums(path); {
+	case err != nil:
+		return &Error{err}
+	case len(listed) == 0:
+		return k.refuse(unverified, path)
+	case !slices.Contains(listed, checksumOf(path, nil)):
+		return k.refuse(edited, path)
+	}
+	return nil
 }
 
-const checksumSentence = "purgelab replaces this file only while it has the checksum "
+const checksumSentence = "purgelab replaces this text only while it has the checksum "
 
 func (k Kind) checksumComment(checksum uint64) string {
 	return fmt.Sprintf(k.comment, checksumSentence+hexadecimal(checksum)+".") + "\n"
 }
 
-func (k Kind) contradictsItsComment(text []byte) bool {
+// Seal returns a text with the comment of a Commented kind. It is for a part of a file; Write seals a whole one.
+func (k Kind) Seal(text string) string {
+	var sealed strings.Builder
+	_ = k.withComment(Bytes(text))(&sealed) // a Builder does not fail
+	return sealed.String()
+}
+
+// CheckText returns an *Error unless a text is a result of Seal, or Force allows to replace it. The error begins with subject.
+func (k Kind) CheckText(subject string, text []byte) error {
 	text = withoutCarriageReturns(text)
 	if !bytes.Contains(text, []byte(checksumSentence)) {
-		return !bytes.HasSuffix(bytes.TrimSpace(text), []byte(k.ending))
+		return k.refuse(unverified, subject)
 	}
-	body := TrimChecksum(text)
-	return string(text[len(body):]) != k.checksumComment(xxhash.Sum64(body))
+	if body := TrimChecksum(text); string(text[len(body):]) != k.checksumComment(xxhash.Sum64(body)) {
+		return k.refuse(edited, subject)
+	}
+	return nil
 }
 
 // TrimChecksum returns a text without its last line, if that is the comment with its checksum.

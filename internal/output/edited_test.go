@@ -1,7 +1,9 @@
 package output
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"sync"
@@ -12,7 +14,7 @@ import (
 
 const ownText = "own first\nsecond\nend\n"
 
-var commented = own.Commented("# %s", "end")
+var commented = own.Commented(LineComment)
 
 func readText(t *testing.T, path string) string {
 	text, err := os.ReadFile(path)
@@ -50,21 +52,57 @@ func TestEditedFilesAreReplacedOnlyByForce(t *testing.T) {
 	}
 }
 
-func TestFilesWithoutAChecksumAreReplaced(t *testing.T) {
-	t.Chdir(t.TempDir())
-	require.NoError(t, Write(put(t, "released", ownText), commented, Bytes(ownText)))
-	require.NoFileExists(t, ChecksumsFile)
-	converted := put(t, "converted", strings.ReplaceAll(readText(t, "released"), "\n", "\r\n"))
-	require.NoError(t, Check(converted, commented))
+func TestFilesWithoutAChecksumNeedForce(t *testing.T) {
+	for name, kind := range map[string]Kind{"listed": own, "commented": commented} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			err := Write(put(t, "released", ownText), kind, Bytes("own new\n"))
+			require.ErrorIs(t, err, ErrEdited)
+			require.ErrorContains(t, err, "released has no checksum")
+			requireText(t, ownText, "released")
+			release := Force()
+			require.NoError(t, Write("released", kind, Bytes(ownText)))
+			release()
+			require.NoError(t, Check("released", kind))
+		})
+	}
+}
 
-	require.NoError(t, Write("killed", own, Bytes(ownText)))
-	f, err := Append("killed", own)
-	require.NoError(t, err)
-	require.NoError(t, Bytes("half a line")(f))
-	require.NoError(t, Check("killed", own))
-	require.NoError(t, f.Close())
-	require.NoError(t, Check("killed", own))
-	require.ErrorIs(t, Check(put(t, "killed", ownText), own), ErrEdited)
+func TestCommentSurvivesACopyWithOtherLineEnds(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, Write("file", commented, Bytes(ownText)))
+	require.NoFileExists(t, ChecksumsFile)
+	require.NoError(t, Check(put(t, "converted", strings.ReplaceAll(readText(t, "file"), "\n", "\r\n")), commented))
+}
+
+func TestAppendKeepsTheChecksum(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, data := range []string{"own ", "", "more"} {
+		require.NoError(t, Append("file", own, []byte(data)))
+	}
+	requireText(t, "own more", "file")
+	require.ErrorIs(t, Append(put(t, "file", "own "), own, nil), ErrEdited)
+}
+
+func TestKilledCommandLeavesNothingThatSeemsEdited(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, Stream("file", own, Bytes("own old")))
+	require.NoError(t, Stream("file", own, func(w io.Writer) error {
+		return errors.Join(Bytes(ownText)(w), Check("file", own))
+	}))
+	require.NoError(t, listAround("file", checksumOf(put(t, "next", "own new"), nil), false, func() error {
+		return errors.Join(Check("file", own), os.Rename("next", "file"), Check("file", own))
+	}))
+	require.ErrorIs(t, Check(put(t, "file", ownText), own), ErrEdited)
+}
+
+func TestChecksumLiesBesideTheTargetOfALink(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, Write("dir/file", own, Bytes(ownText)))
+	require.NoError(t, os.Symlink("dir/file", "link"))
+	require.NoError(t, Write("link", own, Bytes("own new")))
+	require.NoError(t, Check("dir/file", own))
+	require.NoFileExists(t, ChecksumsFile)
 }
 
 func TestChecksumsOfConcurrentWrites(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package output writes and removes the files that a user's flags name. Check decides for all of
-// them what may be replaced: only a file that purgelab wrote and that the user has not edited, and never an input
+// them what may be replaced: only a file whose checksum shows that purgelab wrote it as it is, and never an input
 // of the command.
 //
 // cmd/lint forbids other ways to write a file, except in temporary directories and caches.
@@ -12,8 +12,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"github.com/google/renameio/v2"
 )
 
 // Error reports that a path cannot be used for an output, as opposed to a failure while it was written.
@@ -48,21 +46,11 @@ func Check(path string, kind Kind) error {
 	defer f.Close()
 	switch {
 	case kind.Matches(f):
-		return checkUnedited(path, kind)
+		return kind.checkUnedited(path)
 	case kind.Remedy != "":
 		return Refuse("%s exists and is not %s, so it is not replaced; %s", path, kind.Name, kind.Remedy)
 	}
 	return Refuse("%s exists and is not %s, so it is not replaced", path, kind.Name)
-}
-
-func checkUnedited(path string, kind Kind) error {
-	switch edited, err := kind.isEdited(path); {
-	case err != nil:
-		return &Error{err}
-	case edited:
-		return RefuseEdited(path)
-	}
-	return nil
 }
 
 // Prepare calls Check and creates the file's directory, so that a command can refuse a bad path before
@@ -79,46 +67,42 @@ func Prepare(path string, kind Kind) error {
 
 // Write writes a file completely or not at all, if Check allows it. It follows a symbolic link.
 func Write(path string, kind Kind, write func(io.Writer) error) error {
+	return replace(path, kind, true, write)
+}
+
+// Stream is Write without an fsync. It suits the many files of a search.
+func Stream(path string, kind Kind, write func(io.Writer) error) error {
+	return replace(path, kind, false, write)
+}
+
+func replace(path string, kind Kind, sync bool, write func(io.Writer) error) error {
+	write = kind.withComment(write)
+	target, ok := renameTarget(path)
+	if !ok {
+		f, err := Create(path, kind)
+		if err != nil {
+			return err
+		}
+		return errors.Join(write(f), f.Close())
+	}
 	if err := Prepare(path, kind); err != nil {
 		return err
 	}
-	target, ok := renameTarget(path)
-	if !ok {
-		return Stream(path, kind, write)
-	}
-	f, err := renameio.NewPendingFile(target,
-		renameio.WithTempDir(filepath.Dir(target)), renameio.WithPermissions(0o666), renameio.WithExistingPermissions())
+	f, err := newPending(target)
 	if err != nil {
 		return &Error{err}
 	}
 	defer f.Cleanup()
-	if err := kind.withComment(write)(f); err != nil {
+	if err := write(f); err != nil {
 		return err
 	}
 	if err := Check(path, kind); err != nil { // write may have taken hours
 		return err
 	}
-	if err := unlist(path); err != nil {
-		return err
+	if !kind.listed {
+		return errors.Join(f.commit(sync), unlist(path))
 	}
-	if err := f.CloseAtomicallyReplace(); err != nil {
-		return err
-	}
-	return kind.list(path)
-}
-
-// renameTarget returns the path to which a new file is renamed in order to appear at path. There is
-// none for a device, a pipe or a dangling link, which the rename would destroy.
-func renameTarget(path string) (target string, ok bool) {
-	if _, err := os.Lstat(path); err != nil {
-		return path, true
-	}
-	target, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return "", false
-	}
-	info, err := os.Stat(target)
-	return target, err == nil && info.Mode().IsRegular()
+	return listAround(path, checksumOf(f.Name(), nil), sync, func() error { return f.commit(sync) })
 }
 
 // Bytes returns a function that writes data, for Write or Stream.
@@ -129,47 +113,55 @@ func Bytes[T string | []byte](data T) func(io.Writer) error {
 	}
 }
 
-// A File is open for writing. Its kind must not be Commented, except in Stream.
+// A File is open for writing. Its kind must not be Commented.
 type File struct {
 	*os.File
 	kind Kind
 }
 
-// Close closes the file, and stores its checksum.
-func (f *File) Close() error {
-	if err := f.File.Close(); err != nil {
-		return err
-	}
-	return f.kind.list(f.Name())
-}
-
-// Create opens an empty file for writing, if Check allows it. Readers see the file grow.
-func Create(path string, kind Kind) (*File, error) { return open(path, kind, os.O_TRUNC) }
-
-// Append opens a file for appending, if Check allows it.
-func Append(path string, kind Kind) (*File, error) { return open(path, kind, os.O_APPEND) }
-
-func open(path string, kind Kind, flag int) (*File, error) {
-	if err := Prepare(path, kind); err != nil {
+// Create opens an empty file for writing, if Check allows it. Readers see the file grow. It has no checksum until it is closed.
+func Create(path string, kind Kind) (*File, error) {
+	f, err := open(path, kind, os.O_TRUNC)
+	if err != nil {
 		return nil, err
 	}
 	if err := unlist(path); err != nil {
-		return nil, &Error{err}
+		return nil, errors.Join(&Error{err}, f.Close())
+	}
+	return &File{f, kind}, nil
+}
+
+// Close closes the file, and stores its checksum.
+func (f *File) Close() error {
+	if err := f.File.Close(); err != nil || !f.kind.lists(f.Name()) {
+		return err
+	}
+	return setChecksums(f.Name(), false, checksumOf(f.Name(), nil))
+}
+
+// Append adds data to a file, if Check allows it. Its kind must not be Commented. If it has a checksum, Append reads
+// and fsyncs the whole file.
+func Append(path string, kind Kind, data []byte) error {
+	f, err := open(path, kind, os.O_APPEND)
+	if err != nil {
+		return err
+	}
+	if !kind.lists(path) {
+		return errors.Join(Bytes(data)(f), f.Close())
+	}
+	err = listAround(path, checksumOf(path, data), true, func() error { return errors.Join(Bytes(data)(f), f.Sync()) })
+	return errors.Join(err, f.Close())
+}
+
+func open(path string, kind Kind, flag int) (*os.File, error) {
+	if err := Prepare(path, kind); err != nil {
+		return nil, err
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|flag, 0o666)
 	if err != nil {
 		return nil, &Error{err}
 	}
-	return &File{f, kind}, nil
-}
-
-// Stream is Write without atomicity, and so without an fsync. It suits the many files of a search.
-func Stream(path string, kind Kind, write func(io.Writer) error) error {
-	f, err := Create(path, kind)
-	if err != nil {
-		return err
-	}
-	return errors.Join(kind.withComment(write)(f), f.Close())
+	return f, nil
 }
 
 // WriteFile streams data to a file of a directory that the command has claimed; see Claimed.

@@ -43,23 +43,19 @@ func TestOnlyOwnFilesAreReplaced(t *testing.T) {
 		"Write":  func(path string) error { return Write(path, own, Bytes("own new")) },
 		"Stream": func(path string) error { return Stream(path, own, Bytes("own new")) },
 		"Remove": func(path string) error { return Remove(path, own) },
-		"Append": func(path string) error {
-			f, err := Append(path, own)
-			if err == nil {
-				err = f.Close()
-			}
-			return err
-		},
+		"Append": func(path string) error { return Append(path, own, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
 			require.NoError(t, change("absent"))
 			require.NoError(t, change(put(t, "empty", "")))
-			require.NoError(t, change(put(t, "earlier", "own old")))
+			require.NoError(t, Write("earlier", own, Bytes("own old")))
+			require.NoError(t, change("earlier"))
 			require.EqualError(t, change(put(t, "foreign", "not own ")), "foreign exists and is not a test file, so it is not replaced")
 			requireText(t, "not own ", "foreign")
 
-			release := Protect(put(t, "input", "own input"))
+			require.NoError(t, Write("input", own, Bytes("own input")))
+			release := Protect("input")
 			require.NoError(t, os.Symlink("input", "soft"))
 			require.NoError(t, os.Link("input", "hard"))
 			for _, path := range []string{"input", "./input", "soft", "hard"} {

@@ -28,3 +28,18 @@ func TestPrivateDirectoryFollowsNoLink(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, temporary, filepath.Dir(dir))
 }
+
+func TestLogsOfAMovedOutputStay(t *testing.T) {
+	t.Chdir(t.TempDir())
+	create := func(force bool) string {
+		dir, err := ExclusiveBeside("out", force).Create()
+		require.NoError(t, err)
+		return dir
+	}
+	require.Equal(t, create(false), create(false), "an unused directory is taken again")
+	for _, want := range []string{".out.private", ".out.2.private", ".out.3.private"} {
+		require.Equal(t, want, create(false))
+		require.NoError(t, WriteFile(filepath.Join(want, "logs", "node-1.log"), []byte("text")))
+		require.Equal(t, want, create(true))
+	}
+}

@@ -10,24 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"purgelab/internal/output"
 )
 
 // This file writes and clears run directories. Their run.json shows that purgelab wrote the other
-// files. Package output keeps the checksums of all. Those of the two files that are meant to be edited are
-// also in run.json, so that they survive a copy without hidden files, such as a CI job's artifact.
+// files. Package output keeps the checksums of all.
 
 // ReportFile is the HTML report that commands add to a run directory.
 const ReportFile = "report.html"
-
-// storedRecord is the content of run.json.
-type storedRecord struct {
-	*Record
-	// Checksums holds those of PlanFile and ScriptFile. Earlier releases wrote none.
-	Checksums map[string]string `json:"checksums,omitempty"`
-}
 
 // Write creates the run directory with run.json, history.jsonl, trace.ndjson, the fault
 // plan and the workload. The last two can be edited and passed to --faults and --workload.
@@ -48,16 +38,15 @@ func (r *Result) replace(dir string) error {
 	if err := ClearDir(dir); err != nil {
 		return err
 	}
-	stored := storedRecord{rec, map[string]string{}}
 	type file struct {
 		name  string
 		write func(io.Writer) error
 	}
-	// run.json precedes the large files, so that a killed command leaves a directory that CheckDir accepts.
+	// run.json comes first, so that a killed command leaves a directory that CheckDir accepts.
 	files := []file{
-		{PlanFile, stored.summing(PlanFile, r.Plan.Write)},
-		{ScriptFile, stored.summing(ScriptFile, r.writeWorkload)},
-		{RecordFile, stored.write},
+		{RecordFile, func(w io.Writer) error { return writeRecord(w, rec) }},
+		{PlanFile, r.Plan.Write},
+		{ScriptFile, r.writeWorkload},
 		{HistoryFile, r.WriteHistory},
 		{TraceFile, r.WriteTrace},
 	}
@@ -67,7 +56,6 @@ func (r *Result) replace(dir string) error {
 	for _, f := range files {
 		path := filepath.Join(dir, f.name)
 		if r.wasReadFrom(f.name, path) {
-			stored.Checksums[f.name] = "input" // matches no contents, so CheckDir protects the file
 			continue
 		}
 		if err := output.Stream(path, output.Unedited, f.write); err != nil {
@@ -82,19 +70,10 @@ func (r *Result) wasReadFrom(name, path string) bool {
 	return (name == PlanFile || name == ScriptFile) && output.IsInput(path)
 }
 
-func (s storedRecord) summing(name string, write func(io.Writer) error) func(io.Writer) error {
-	return func(w io.Writer) error {
-		h := xxhash.New()
-		err := write(io.MultiWriter(w, h))
-		s.Checksums[name] = fmt.Sprintf("%016x", h.Sum64())
-		return err
-	}
-}
-
-func (s storedRecord) write(w io.Writer) error {
+func writeRecord(w io.Writer, rec *Record) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	return e.Encode(s)
+	return e.Encode(rec)
 }
 
 // DirFiles lists the files of dir that have the names of a run's files, except for the command's inputs.
@@ -122,7 +101,7 @@ func CheckDir(dir string) error {
 	if err != nil || len(files) == 0 {
 		return err
 	}
-	stored, err := readStored(dir)
+	stored, err := ReadRecord(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return output.Refuse("%s contains %s but no %s", dir, filepath.Base(files[0]), RecordFile)
@@ -132,23 +111,15 @@ func CheckDir(dir string) error {
 		return output.Refuse("%s is not the record of a run", filepath.Join(dir, RecordFile))
 	}
 	for _, file := range files {
-		if err := stored.check(file); err != nil {
+		kind := output.Unedited
+		if filepath.Base(file) == ReportFile {
+			kind = output.Page
+		}
+		if err := output.Check(file, kind); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// check returns an error unless a file of the run may be replaced.
-func (s storedRecord) check(file string) error {
-	name := filepath.Base(file)
-	if want, ok := s.Checksums[name]; ok && output.Checksum(file) != want {
-		return output.RefuseEdited(file)
-	}
-	if name == ReportFile {
-		return output.Check(file, output.Page)
-	}
-	return output.Check(file, output.Unedited)
 }
 
 // ClearDir removes the DirFiles of dir. The caller has called CheckDir, or has the user's consent.

@@ -71,23 +71,16 @@ const maxRecordMiB = 16
 // ReadRecord reads the run.json in dir, ignoring fields that this version does not
 // know. If the file is missing, the error matches fs.ErrNotExist.
 func ReadRecord(dir string) (Record, error) {
-	stored, err := readStored(dir)
+	name := filepath.Join(dir, RecordFile)
+	text, err := textfile.ReadFile(name, maxRecordMiB)
 	if err != nil {
 		return Record{}, err
 	}
-	return *stored.Record, nil
-}
-
-func readStored(dir string) (storedRecord, error) {
-	name, stored := filepath.Join(dir, RecordFile), storedRecord{Record: new(Record)}
-	text, err := textfile.ReadFile(name, maxRecordMiB)
-	if err != nil {
-		return stored, err
+	var rec Record
+	if err := strictjson.DecodeOwn(text, &rec); err != nil {
+		return Record{}, fmt.Errorf("%s: %w", name, err)
 	}
-	if err := strictjson.DecodeOwn(text, &stored); err != nil {
-		return stored, fmt.Errorf("%s: %w", name, err)
-	}
-	return stored, nil
+	return rec, nil
 }
 
 // behaviourModules are the dependencies whose version can change a run.

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -190,16 +191,18 @@ func (w *Sweep) bufferLine(o *Outcome) {
 }
 
 // writeLines appends the buffered summaries of finished runs to runs.jsonl, one JSON line per run.
-func (w *Sweep) writeLines(sum *Summary) error {
-	f, err := output.Append(filepath.Join(w.Out, RunsFile), linesKindAt(sum))
-	if err != nil {
-		return fmt.Errorf("sweep: %w", err)
-	}
+func (w *Sweep) writeLines() error {
+	var text bytes.Buffer
 	for i := range w.lines {
-		err = errors.Join(err, json.NewEncoder(f).Encode(&w.lines[i]))
+		if err := json.NewEncoder(&text).Encode(&w.lines[i]); err != nil {
+			return err
+		}
 	}
 	w.lines = nil
-	return errors.Join(err, f.Close())
+	if err := output.Append(filepath.Join(w.Out, RunsFile), linesKind, text.Bytes()); err != nil {
+		return fmt.Errorf("sweep: %w", err)
+	}
+	return nil
 }
 
 // dropLines prepares runs.jsonl, which has one line per run, for resuming an interrupted sweep. It
@@ -223,5 +226,5 @@ func (w *Sweep) dropLines(sum *Summary) error {
 			kept = append(kept, line)
 		}
 	}
-	return output.Write(name, linesKindAt(sum), output.Bytes(strings.Join(kept, "")))
+	return output.Write(name, linesKind, output.Bytes(strings.Join(kept, "")))
 }

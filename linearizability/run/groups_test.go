@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/verdict"
 )
 
@@ -70,11 +71,7 @@ func TestLinesOfAnInterruptedSweep(t *testing.T) {
 	require.Less(t, first.Runs, 20)
 	require.Equal(t, verdict.Undecided, first.Verdict())
 	// Add a line for a run that the saved state lacks, as after a power loss.
-	f, err := os.OpenFile(filepath.Join(dir, RunsFile), os.O_APPEND|os.O_WRONLY, 0)
-	require.NoError(t, err)
-	_, err = f.WriteString("{\"seed\":24,\"verdict\":\"fail\"}\n{\"seed\":")
-	require.NoError(t, err)
-	require.NoError(t, f.Close())
+	require.NoError(t, output.Append(filepath.Join(dir, RunsFile), linesKind, []byte("{\"seed\":24,\"verdict\":\"fail\"}\n{\"seed\":")))
 
 	went := 0
 	w.Progress, w.Resumed = nil, func(done int) { went = done }

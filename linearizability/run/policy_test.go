@@ -10,6 +10,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
+	"purgelab/internal/output"
 	"purgelab/internal/seeds"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
@@ -75,6 +76,8 @@ func TestPoliciesThatShowNothing(t *testing.T) {
 	require.Equal(t, 91, made)
 	require.NoError(t, os.WriteFile(filepath.Join(p.Out, part[0].Name(), stateFile), []byte(`{"flags":torn`), 0o644))
 	require.ErrorContains(t, p.Clear(false), "ordered-1-persisted-persisted/sweep.json")
+	require.ErrorIs(t, p.Clear(true), output.ErrEdited)
+	defer output.Force()()
 	require.NoError(t, p.Clear(true))
 	require.NoDirExists(t, filepath.Join(p.Out, part[0].Name()))
 }

@@ -33,18 +33,9 @@ const (
 const seedPrefix, branchPrefix = "seed-", "branch-"
 
 var (
-	// stateKind has no checksum, because a sweep reads that file, and --fresh gives up a damaged one.
-	stateKind = output.Beginning("the progress of a sweep", `\x{feff}?\{\s*"flags":`).WithoutChecksum()
+	stateKind = output.Beginning("the progress of a sweep", `\x{feff}?\{\s*"flags":`)
 	linesKind = output.Beginning("a sweep's list of runs", `\x{feff}?\{"seed":\d+,"verdict":`)
 )
-
-// linesKindAt returns the kind of RunsFile. It has no checksum while the sweep can resume, because a power loss may leave that stale.
-func linesKindAt(sum *Summary) output.Kind {
-	if slices.Contains(sum.Done, false) && !sum.Stopped {
-		return linesKind.WithoutChecksum()
-	}
-	return linesKind
-}
 
 // ReadSweep returns the progress that is saved in dir, or nil if there is none.
 func ReadSweep(dir string) (*Summary, error) {
@@ -69,7 +60,7 @@ func ClearSweep(dir string) error {
 	if _, err := os.Lstat(state); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err := errors.Join(output.Check(state, stateKind), output.Check(lines, linesKind)); err != nil {
+	if err := checkSweepFiles(dir); err != nil {
 		return err
 	}
 	runs, err := runDirs(dir)
@@ -127,7 +118,12 @@ func (w *Sweep) claim() error {
 			return fmt.Errorf("sweep: %w; move it, or choose another directory", err)
 		}
 	}
-	return errors.Join(output.Check(filepath.Join(w.Out, stateFile), stateKind), output.Check(filepath.Join(w.Out, RunsFile), linesKind))
+	return checkSweepFiles(w.Out)
+}
+
+// checkSweepFiles returns an error unless the progress and the list of runs in dir may be replaced.
+func checkSweepFiles(dir string) error {
+	return errors.Join(output.Check(filepath.Join(dir, stateFile), stateKind), output.Check(filepath.Join(dir, RunsFile), linesKind))
 }
 
 // resume returns the saved progress of the sweep, or else an empty summary.
@@ -165,6 +161,9 @@ func (w *Sweep) resume() (*Summary, error) {
 		return nil, fmt.Errorf("sweep: %s was started by another build of this program, of revision %s: %s", w.Out, revision(old.Versions), remedy)
 	case old.Inputs != fresh.Inputs:
 		return nil, fmt.Errorf("sweep: %s was started with another fault plan, workload, specification or TLC: %s", w.Out, remedy)
+	}
+	if err := checkSweepFiles(w.Out); err != nil {
+		return nil, fmt.Errorf("sweep: %w", err)
 	}
 	old.Stopped = false
 	if old.Faults == nil {
@@ -207,7 +206,7 @@ func (w *Sweep) save(sum *Summary) error {
 	if err != nil {
 		return err
 	}
-	if err := w.writeLines(sum); err != nil {
+	if err := w.writeLines(); err != nil {
 		return err
 	}
 	if err := output.Write(filepath.Join(w.Out, stateFile), stateKind, output.Bytes(text)); err != nil {

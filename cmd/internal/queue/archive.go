@@ -117,10 +117,8 @@ func extract(r io.Reader, w *run.Sweep, seeds []uint64) error {
 }
 
 func writeFile(path string, r io.Reader) error {
-	f, err := output.Create(path, output.Unedited)
-	if err != nil {
+	return output.Stream(path, output.Unedited, func(w io.Writer) error {
+		_, err := io.Copy(struct{ io.Writer }{w}, r) // File.ReadFrom would report errors of r as its own
 		return err
-	}
-	_, err = io.Copy(struct{ io.Writer }{f}, r) // File.ReadFrom would report errors of r as its own
-	return errors.Join(err, f.Close())
+	})
 }

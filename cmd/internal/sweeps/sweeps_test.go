@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/output"
 	"purgelab/linearizability/run"
 )
 
@@ -24,7 +25,7 @@ func TestDifferentSweepsHaveDifferentDirectories(t *testing.T) {
 func TestPrepare(t *testing.T) {
 	sweep := func(state string) string {
 		dir := t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "sweep.json"), []byte(state), 0o644))
+		require.NoError(t, output.Stream(filepath.Join(dir, "sweep.json"), output.Unedited, output.Bytes(state)))
 		require.NoError(t, os.Mkdir(filepath.Join(dir, "seed-3"), 0o755))
 		return dir
 	}

@@ -33,7 +33,11 @@ type accepted struct {
 	knownRuns  int
 }
 
-var listKind = output.Kind{Name: "a list as Config.WriteKnown wrote it", Matches: known.IsWritten, Remedy: "remove it first"}
+func listKind() output.Kind {
+	kind := known.Kind
+	kind.Remedy, kind.Unforceable = "remove it first", true
+	return kind
+}
 
 func newAccepted(c Config) (a *accepted, err error) {
 	a = &accepted{Config: c, seen: map[known.Failure]bool{}, unlisted: map[known.Failure]known.Failure{}, waivedRuns: map[string]int{}}
@@ -47,7 +51,7 @@ func newAccepted(c Config) (a *accepted, err error) {
 	case c.WriteKnown && c.Known == "":
 		return nil, errors.New("Config.WriteKnown needs the name of a file in Config.Known")
 	case c.WriteKnown:
-		err = output.Prepare(c.Known, listKind)
+		err = output.Prepare(c.Known, listKind())
 	case c.Known != "":
 		a.list, err = known.Read(c.Known)
 	}
@@ -112,7 +116,7 @@ func (a *accepted) finish(complete bool) (lines []string, err error) {
 		return lines, nil
 	}
 	if a.WriteKnown {
-		return append(lines, "wrote "+a.Known), output.Write(a.Known, listKind, func(w io.Writer) error { return a.newList().Write(w) })
+		return append(lines, "wrote "+a.Known), output.Write(a.Known, listKind(), func(w io.Writer) error { return a.newList().Write(w) })
 	}
 	for _, line := range a.list.NotSeen(slices.Collect(maps.Keys(a.seen))) {
 		lines = append(lines, "this known failure has not occurred: "+line.String())

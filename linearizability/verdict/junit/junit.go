@@ -50,7 +50,7 @@ type problem struct {
 
 // Kind recognizes the reports of purgelab's commands.
 var Kind = output.Beginning("a JUnit report of purgelab", `<\?xml .*\n<testsuites>\s*<testsuite name="purgelab `).
-	Commented(output.MarkupComment, "</testsuites>")
+	Commented(output.MarkupComment)
 
 // Write writes the cases as one JUnit test suite. An undecided case is written as an error, because
 // CI servers show a skipped one as a success.

@@ -122,7 +122,6 @@ func TestListIsReadInEveryEncoding(t *testing.T) {
 			got, err := read(t, saved)
 			require.NoError(t, err, "%v, %q", encoding, end)
 			require.Equal(t, want, got, "%v, %q", encoding, end)
-			require.True(t, IsWritten(strings.NewReader(saved)), "%v, %q", encoding, end)
 		}
 	}
 }
@@ -134,7 +133,6 @@ func TestMalformedLineIsNamed(t *testing.T) {
 	} {
 		_, err := read(t, "# A comment.\n"+text)
 		require.ErrorContains(t, err, "known.txt:2: ", text)
-		require.False(t, IsWritten(strings.NewReader(header+"\n"+text)), text)
 	}
 }
 

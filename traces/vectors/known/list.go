@@ -3,10 +3,12 @@ package known
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/output"
 	"purgelab/internal/textfile"
 )
 
@@ -14,6 +16,9 @@ import (
 const maxMiB = 256
 
 const header = "# Known failures, for purgelab vectors run --known."
+
+// Kind recognizes a list by its first line.
+var Kind = output.Beginning("a list of known failures", regexp.QuoteMeta(header)).Commented(output.LineComment)
 
 // Line is one line of a list.
 type Line struct {
@@ -73,17 +78,6 @@ func (l *List) parse(text string) bool {
 	}
 	l.Released[line.Place] = append(l.Released[line.Place], line)
 	return true
-}
-
-// IsWritten reports whether a text has only lines that Write writes. A run cannot restore any other, such as a comment.
-func IsWritten(r io.Reader) bool {
-	text, err := textfile.ReadAll(r, maxMiB)
-	lines := linesOf(text)
-	if err != nil || lines[0] != header {
-		return false
-	}
-	var l List
-	return !slices.ContainsFunc(lines[1:], func(line string) bool { return line != "" && (line[0] == '#' || !l.parse(line)) })
 }
 
 // Covers reports whether one of the Lines covers a failure.

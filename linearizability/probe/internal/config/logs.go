@@ -11,7 +11,7 @@ import (
 // It keeps the directory that an enclosing search has chosen.
 func WithPrivateLogs(o Options) Options {
 	if o.private == nil {
-		o.private = output.PrivateBeside(o.Out)
+		o.private = output.ExclusiveBeside(o.Out, o.Force)
 	}
 	return o
 }

@@ -159,11 +159,7 @@ func (o *Output) Guard(f func() error) error {
 
 func (o *Output) logPanic(e *adapter.InternalError) {
 	name := filepath.Join((&config.Config{Options: o.options}).LogsDir(), PanicLog)
-	f, err := output.Append(name, output.Claimed)
-	if err == nil {
-		_, err = f.WriteString(o.secrets.Own.Replace(e.Error() + "\n" + string(e.Stack)))
-		err = errors.Join(err, f.Close())
-	}
+	err := output.Append(name, output.Claimed, []byte(o.secrets.Own.Replace(e.Error()+"\n"+string(e.Stack))))
 	// A sweep passes these warnings on.
 	if err != nil {
 		o.WarnOfLeftover("%v; its stack could not be stored: %v", e, err)

@@ -1,8 +1,8 @@
 package result
 
 import (
+	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -89,14 +89,13 @@ func has(dir, name string) bool {
 
 // AppendFaults adds events to the FaultsFile of a claimed directory.
 func AppendFaults(dir string, events ...fault.Event) error {
-	f, err := output.Append(filepath.Join(dir, FaultsFile), output.Claimed)
-	if err != nil {
-		return err
-	}
+	var lines bytes.Buffer
 	for _, e := range events {
-		err = errors.Join(err, json.NewEncoder(f).Encode(e))
+		if err := json.NewEncoder(&lines).Encode(e); err != nil {
+			return err
+		}
 	}
-	return errors.Join(err, f.Close())
+	return output.Append(filepath.Join(dir, FaultsFile), output.Claimed, lines.Bytes())
 }
 
 // CheckCommand returns the command that checks the history in a directory.
