@@ -17,16 +17,18 @@ import (
 // Every made-up password contains this word, in some case, except in its encoded forms.
 var anyPassword = regexp.MustCompile(`(?i)fish|Zmlza|Zpc2|maXNo|66697368`)
 
-// declarePasswords lets the Python programs of a test quote passwords. No filter can know those in LOGGED, which
-// they print. They put REPLIED into their replies.
+// declarePasswords lets the Python programs of a test quote passwords. No filter can know those in FROM_A_VAULT.
+// The programs print LOGGED, put REPLIED into their replies, and call a file NAMED.
 const declarePasswords = `import base64, json, os, sys, urllib.parse
 url = os.environ["DATABASE_URL"]
-REPLIED = " ".join([url, urllib.parse.unquote(urllib.parse.urlsplit(url).password), urllib.parse.quote(url, safe=""), os.environ["PGPASSWORD"],
+KNOWN = " ".join([url, urllib.parse.unquote(urllib.parse.urlsplit(url).password), urllib.parse.quote(url, safe=""), os.environ["PGPASSWORD"],
     os.environ["UNSUSPICIOUS"], "amqp://me:catfish@host", "password=dogfish", *sys.argv[1:]])
 FROM_FILES = [open("db.conf").read().split()[-1], open(os.environ["ANY_FILE"]).read().strip()]
 for secret in [*FROM_FILES, os.environ["PGPASSWORD"]]:
-    REPLIED += " ".join(["", secret, json.dumps(secret), repr(secret), secret.encode().hex(), base64.b64encode(b"me:" + secret.encode()).decode()])
-LOGGED = REPLIED + " lionfish " + base64.b64encode(b"fish").decode()
+    KNOWN += " ".join(["", secret, json.dumps(secret), repr(secret), secret.encode().hex(), base64.b64encode(b"me:" + secret.encode()).decode()])
+FROM_A_VAULT = ["lionfish", "Lionfish42", "red-lion-fish", base64.b64encode(b"fish").decode()]
+LOGGED = REPLIED = " ".join([*FROM_A_VAULT, KNOWN])
+NAMED = "-".join([urllib.parse.quote(url, safe=""), os.environ["PGPASSWORD"], os.environ["UNSUSPICIOUS"], *FROM_FILES, "swordfish", "Lionfish42"])
 `
 
 func setPasswords(t *testing.T) {
@@ -75,9 +77,9 @@ func requireShareable(t *testing.T, printed string, listed []string) {
 }
 
 // requireKeptPrivate checks that the private directory has what no filter can know.
-func requireKeptPrivate(t *testing.T) {
+func requireKeptPrivate(t *testing.T, printed string) {
 	shared := strings.Join(slices.Collect(maps.Values(textsBelow(t, "out"))), "")
-	require.True(t, strings.Contains(shared, ".out.private"), "a report names the private directory")
+	require.True(t, strings.Contains(shared+printed, ".out.private"), "a report names the private directory")
 
 	info, err := os.Stat(".out.private")
 	require.NoError(t, err)
@@ -118,12 +120,21 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
     if request["f"] == "` + f + `" and response["type"] == "ok":
         ` + change + "\n" + respond}
 	}
+	const deletes = "        self.unlink_deleted_batches()\n"
+	namesAFile := []string{deletes, `        (self.directory / NAMED).mkdir(exist_ok=True)
+        (self.directory / NAMED / "new").write_text("x")
+        (self.directory / NAMED / "new").rename(self.directory / NAMED / NAMED)
+` + deletes}
 	replay := []string{"--replay", "steps.txt"}
 	for name, c := range map[string]struct {
 		broker, adapter, flags []string
 		want                   int
 	}{
 		"replay":                       {nil, namesItsServer, replay, exitViolated},
+		"the name of a file":           {namesAFile, namesItsServer, replay, exitViolated},
+		"an error":                     {nil, responds("poll", `response = {"type": "fail", "value": {"error_reply": REPLIED}}`), append(replay, "--settle-timeout", "1s"), exitUndecided},
+		"an unknown allowance":         {nil, responds("create", `response["value"]["allow"] = FROM_FILES`), replay, exitUsage},
+		"a position":                   {nil, responds("append", `response["value"]["position"] = FROM_FILES[0] + "-1"`), replay, exitUsage},
 		"a bare password as a message": {nil, responds("poll", `[r.update(payload=FROM_FILES[0]) for r in response["value"]["records"]]`), replay, exitViolated},
 		"passwords in a message":       {nil, responds("poll", `[r.update(payload=REPLIED) for r in response["value"]["records"]]`), replay, exitViolated},
 		"an unknown field":             {nil, responds("append", `response[FROM_FILES[0]] = response["value"][FROM_FILES[1]] = 1`), replay, exitViolated},
@@ -152,7 +163,7 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
 				listed = append(listed, filepath.Join("steps-N", name))
 			}
 			requireShareable(t, printed.String(), listed)
-			requireKeptPrivate(t)
+			requireKeptPrivate(t, printed.String())
 		})
 	}
 }
@@ -160,7 +171,7 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
 func TestSharedLogsAreFiltered(t *testing.T) {
 	useSmallBroker(t, "append m1\n")
 	setPasswords(t)
-	editProgram(t, "log.py", "Server((", "sys.exit('cannot reach ' + REPLIED)\nServer((")
+	editProgram(t, "log.py", "Server((", "sys.exit('cannot reach ' + KNOWN)\nServer((")
 	out := probeExec(t, exitUndecided, "--replay", "steps.txt", "--share-logs", "--node-command", logCommand+" swordfish", "--", "python3", "adapter.py")
 	require.Contains(t, out, "which ends with: cannot reach [variable]")
 	texts := textsBelow(t, "out")
@@ -188,12 +199,23 @@ func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 `
 	// This log appends in memory, and cannot open again.
 	const storesPasswords = `if do == "open":
-        kept, config = [], q["dir"] + "/config"
+        kept, config = [], q["dir"] + "/" + NAMED
         reply = {"result": "error"} if os.path.exists(config) else reply
         with open(config, "a") as file:
             file.write(LOGGED)
     elif do == "apply" and q["op"]["kind"] == "append":
         kept, reply = kept + q["op"]["messages"], {"result": "ok"}
+    elif do in ("view", "read"):
+        messages += kept[q.get("from", 0):]
+        reply["view"]["end"] = len(kept)`
+	// This one overwrites its file without an fsync.
+	const namesAFile = `if do == "open":
+        path = q["dir"] + "/" + NAMED
+        kept = open(path).read().split() if os.path.exists(path) else []
+    elif do == "apply" and q["op"]["kind"] == "append":
+        kept, reply = kept + q["op"]["messages"], {"result": "ok"}
+        with open(path, "w") as file:
+            file.write(" ".join(kept))
     elif do in ("view", "read"):
         messages += kept[q.get("from", 0):]
         reply["view"]["end"] = len(kept)`
@@ -206,7 +228,8 @@ func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 		"exit at a write":    {`do == "apply" and sys.exit(LOGGED)`, exitViolated, true},
 		"exit at a read":     {`do == "view" and sys.exit(LOGGED)`, exitViolated, true},
 		"a file on the disk": {storesPasswords, exitViolated, true},
-		"an error":           {`pass`, exitViolated, false},
+		"the name of a file": {namesAFile, exitViolated, false},
+		"an error":           {`pass`, exitViolated, true},
 		"a message":          {`messages += FROM_FILES + [REPLIED]; reply.get("view", {}).update(end=3)`, exitViolated, false},
 		"an unknown result":  {`do == "apply" and reply.update(result=FROM_FILES[0])`, exitUsage, false},
 		"an unknown suite":   {`reply.update(suites=FROM_FILES)`, exitUsage, false},
@@ -233,7 +256,7 @@ func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 			}
 			requireShareable(t, printed.String(), listed)
 			if c.private {
-				requireKeptPrivate(t)
+				requireKeptPrivate(t, printed.String())
 			}
 		})
 	}

@@ -18,6 +18,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/internal/output"
+	"purgelab/internal/secrets"
 	"purgelab/internal/spelling"
 	"purgelab/traces/replay"
 	"purgelab/traces/vectors"
@@ -118,7 +119,9 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	cmd.SetContext(ctx)
-	adapters, err := f.adapters(command, cmd.ErrOrStderr(), f.exitLogs(cmd))
+	exits := f.exitLogs(cmd)
+	defer saveReplies(cmd, exits)
+	adapters, err := f.adapters(command, cmd.ErrOrStderr(), exits)
 	if err != nil {
 		return err
 	}
@@ -308,6 +311,18 @@ func (f *vectorsRun) exitLogs(cmd *cobra.Command) *client.ExitLogs {
 		return nil
 	}
 	return &client.ExitLogs{Dir: output.PrivateBeside(shared)}
+}
+
+// saveReplies says where the user finds the words that the reports have left out.
+func saveReplies(cmd *cobra.Command, exits *client.ExitLogs) {
+	if exits == nil {
+		return
+	}
+	if name, err := exits.SaveReplies(); err != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: the adapter's complete replies could not be kept: %v\n", err)
+	} else if name != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: %s has the words in place of %s\n", name, secrets.Private)
+	}
 }
 
 func closeAdapters(adapters []client.Adapter) {

@@ -18,6 +18,7 @@ const credentialWord = `(?:pass(?:word|wd|phrase)?|pwd|secret|token|(?:api|acces
 
 var (
 	credentialName = regexp.MustCompile(`(?i)pass|[^d]_?pwd|_pw$|secret|token|key|cred|auth`)
+	passwordName   = regexp.MustCompile(`(?i)` + credentialWord + `$`)
 	// systemName matches the variables with which a shell, a CI service or a toolchain describes itself.
 	systemName = regexp.MustCompile(`^(_|(OLD)?PWD|HOME|PATH|USER|LOGNAME|SHELL|LANG|LANGUAGE|(COLOR)?TERM|TZ|MAKEFLAGS|` +
 		`GO(OS|ARCH|FLAGS|TOOLCHAIN)|(LC|XDG|GITHUB|RUNNER|PURGELAB)_\w+)$`)
@@ -46,6 +47,9 @@ func (s set) addVariable(name, value string) {
 	case slices.ContainsFunc(filepath.SplitList(value), isAbsolutePath):
 	case credentialName.MatchString(name):
 		s.addCredential(value)
+		if passwordName.MatchString(name) {
+			s.addShortPassword(value)
+		}
 	case systemName.MatchString(name), release.MatchString(value), len(value) < minVariable:
 	default:
 		s[value] = variable
@@ -77,6 +81,7 @@ func (s set) addLogins(text string) {
 			password = user
 		}
 		s.addCredential(password)
+		s.addShortPassword(password)
 	}
 	for _, match := range plainLogin.FindAllStringSubmatch(text, -1) {
 		s.addCredential(match[1] + match[2])
@@ -96,6 +101,13 @@ func (s set) addCredential(value string) {
 		if len(text) >= minLength && !placeholder.MatchString(text) {
 			s[text] = credential
 		}
+	}
+}
+
+// addShortPassword adds a value that is certainly a password, and just too short for addCredential.
+func (s set) addShortPassword(value string) {
+	if len(value) == minLength-1 && !isCommonWord(value) {
+		s[value] = credential
 	}
 }
 

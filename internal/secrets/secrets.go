@@ -5,8 +5,8 @@
 // each run of letters and digits in an argument, because a program may print only a part of a URL, or escape it. It knows the
 // credentials in the environment and in the files that a command names, and the common encodings of all these.
 //
-// No filter knows every password, so whole logs stay out of reports; see output.Private. This one is for the short texts
-// that a report needs, such as a version or the error in a reply.
+// No filter knows every password, so whole logs stay out of reports; see output.Private. The short texts that a report needs,
+// such as a version or the error in a reply, pass a Quoter, which also leaves out every word that is not common.
 package secrets
 
 import (
@@ -49,15 +49,32 @@ type Sources struct {
 	Environment []string
 	// GoFlags spares the word "segment" if an argument is -segment. It may also be a flag with its value, so "egment" is removed.
 	GoFlags bool
+	// OwnNames is a regular expression for the names that purgelab invents, which stay in the name of a file. It may be empty.
+	OwnNames string
 }
 
 // A Replacer returns a text without the secrets.
 type Replacer interface{ Replace(text string) string }
 
 // replacer removes known texts, and then whatever has the form of a credential.
-type replacer struct{ known *strings.Replacer }
+type replacer struct {
+	known *strings.Replacer
+	// words holds the passwords that count only as whole words.
+	words map[string]bool
+}
 
-func (r replacer) Replace(text string) string { return withoutCredentials(r.known.Replace(text)) }
+func (r replacer) Replace(text string) string {
+	text = r.known.Replace(text)
+	if len(r.words) > 0 {
+		text = word.ReplaceAllStringFunc(text, func(w string) string {
+			if r.words[w] {
+				return login
+			}
+			return w
+		})
+	}
+	return withoutCredentials(text)
+}
 
 // Filter removes secrets from texts.
 type Filter struct {
@@ -68,20 +85,7 @@ type Filter struct {
 	Own Replacer
 
 	known set
-}
-
-// Message is Foreign for a stored message that a program has returned, which may be a large random text. It leaves
-// one of only letters and digits unchanged, unless all of it is a secret.
-func (f Filter) Message(text string) string {
-	for _, c := range []byte(text) {
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9') {
-			return f.Foreign.Replace(text)
-		}
-	}
-	if _, secret := f.known[text]; secret && len(text) >= minEncoded {
-		return f.Foreign.Replace(text)
-	}
-	return text
+	names *names
 }
 
 // latest holds the last filter that New has built, because a search asks for the same one for each of its scripts.
@@ -129,17 +133,21 @@ func build(s Sources) Filter {
 	found.addEncodings()
 	var foreign, own []string
 	longestFirst := func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) }
-	for _, text := range slices.SortedFunc(maps.Keys(found), longestFirst) {
-		mark := found[text]
-		if mark == credential {
-			mark = login
+	texts, words := slices.SortedFunc(maps.Keys(found), longestFirst), map[string]bool{}
+	for _, text := range texts {
+		if found[text] == credential && len(text) < minLength {
+			words[text] = true
+			continue
 		}
-		foreign = append(foreign, text, mark)
+		foreign = append(foreign, text, found.mark(text))
 		if found[text] == login || !common.MatchString(text) {
-			own = append(own, text, mark)
+			own = append(own, text, found.mark(text))
 		}
 	}
-	return Filter{replacer{strings.NewReplacer(foreign...)}, replacer{strings.NewReplacer(own...)}, found}
+	return Filter{
+		Foreign: replacer{strings.NewReplacer(foreign...), words}, Own: replacer{known: strings.NewReplacer(own...)},
+		known: found, names: newNames(found, texts, s.OwnNames),
+	}
 }
 
 // set maps each secret to its replacement, which is one of the constants below, and a spared word to itself.
@@ -149,6 +157,14 @@ const login, argument, variable = "[secret]", "[argument]", "[variable]"
 
 // credential marks what only seems to be a password. It is shown as login, but Filter.Own spares it if it is a plain word.
 const credential = "[credential]"
+
+// mark returns the replacement of a secret.
+func (s set) mark(text string) string {
+	if s[text] == credential {
+		return login
+	}
+	return s[text]
+}
 
 // addEncodings adds the encoded forms of each secret.
 func (s set) addEncodings() {
@@ -234,7 +250,7 @@ func (s set) addValue(value string) {
 			s[text] = argument
 		}
 		for _, match := range part.FindAllStringSubmatch(placeholder.ReplaceAllString(text, " "), -1) {
-			if len(match[1]) >= minLength {
+			if len(match[1]) >= minLength && s[match[1]] != credential {
 				s[match[1]] = argument
 			}
 		}

@@ -146,6 +146,6 @@ func TestAPasswordInASentenceIsRemoved(t *testing.T) {
 func TestOnlyAMessageThatWasNotSentIsFiltered(t *testing.T) {
 	f := New(Sources{Arguments: []string{"xxxx", "swordfish"}})
 	for message, want := range map[string]string{"m2xxxx": "m2xxxx", "xxxx": "xxxx", "swordfish": "[argument]", "m1\x00swordfish": "m1\x00[argument]"} {
-		require.Equal(t, want, f.Message(message))
+		require.Equal(t, want, f.Quoter(nil).Message(message))
 	}
 }

@@ -111,6 +111,7 @@ type Call struct {
 	number int
 	// lastPath is the former path of a file that has been unlinked. It decides which Watch sees the call.
 	lastPath string
+	naming
 	// placement is nil unless the call is the origin of a change.
 	*placement
 }
@@ -120,7 +121,7 @@ func (c Call) Number() int { return c.number }
 
 // Within reports whether covers accepts each path that the call concerns.
 func (c Call) Within(covers func(path string) bool) bool {
-	return covers(cmp.Or(c.lastPath, c.Path)) && (c.To == "" || covers(c.To))
+	return covers(cmp.Or(c.lastPath, c.actual())) && (c.To == "" || covers(cmp.Or(c.actualTo, c.To)))
 }
 
 // Selector selects the Nth call, from 1, that has a kind and whose path matches a pattern of path.Match.
@@ -133,6 +134,9 @@ type Selector struct {
 // Matches reports whether c has the selector's kind and pattern.
 func (s Selector) Matches(c Call) bool {
 	matches, _ := path.Match(s.Pattern, c.Path) // a malformed pattern matches nothing
+	if !matches && c.actual() != c.Path {
+		matches, _ = path.Match(s.Pattern, c.actual())
+	}
 	return s.Kind == Any || matches && c.Kind == s.Kind
 }
 
@@ -169,6 +173,7 @@ type Trap struct {
 type watchList struct {
 	mu      sync.Mutex
 	watches []*Watch
+	names   NameFilter // see FilterNames
 }
 
 // Watch records the calls of a disk or a store, and applies a trap to them.
@@ -196,7 +201,7 @@ func (l *watchList) add(w *Watch) *Watch {
 // watchOf returns the first watch that covers a call, or nil. The caller holds the lock.
 func (l *watchList) watchOf(c Call) *Watch {
 	for _, w := range l.watches {
-		if w.trap.Covers == nil || w.trap.Covers(cmp.Or(c.lastPath, c.Path)) {
+		if w.trap.Covers == nil || w.trap.Covers(cmp.Or(c.lastPath, c.actual())) {
 			return w
 		}
 	}
@@ -230,6 +235,7 @@ func (w *Watch) Close() (calls []Call, after *Snapshot) {
 // effect if status is not 0. A trap's Delay or Suspend releases the lock for a while. The kernel's locks keep the call's own
 // file or directory entries from changing meanwhile.
 func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
+	c = d.filtered(c)
 	d.awaitCloses()
 	if w := d.watchOf(c); w != nil && w.trap.Before != nil {
 		d.mu.Unlock()
@@ -314,6 +320,7 @@ func (d *Disk) endCall() {
 
 // record adds a call to the watch, and reports whether the trap hits it. The caller holds the lock.
 func (w *Watch) record(c Call) bool {
+	c = w.list.filtered(c)
 	if w.trap.Ignores != nil && w.trap.Ignores(c) {
 		return false
 	}

@@ -176,7 +176,7 @@ func (c *change) sharesName(other *change) bool {
 // syncPaths returns the files or directories whose fsync makes the change durable.
 func (c *change) syncPaths() (paths []string) {
 	for _, part := range c.parts {
-		paths = append(paths, path.Clean(part.Path))
+		paths = append(paths, shown(c.filter, path.Clean(part.Path)))
 	}
 	return slices.Compact(paths)
 }

@@ -254,7 +254,7 @@ func (d *Disk) syncFile(name string) error {
 
 // SyncFiles fsyncs the files whose paths selected accepts.
 func (d *Disk) SyncFiles(selected func(path string) bool) error {
-	paths := slices.DeleteFunc(d.Paths(), func(path string) bool { return !selected(path) })
+	paths := slices.DeleteFunc(d.actualPaths(), func(path string) bool { return !selected(shown(d.names, path)) })
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, path := range paths {

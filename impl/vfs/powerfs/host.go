@@ -70,7 +70,7 @@ func (h *Host) Boot(from *Snapshot) *Disk {
 		from = &Snapshot{disk: crashfs.New(), lostPower: true}
 	}
 	d.reset(from.disk.Snapshot(nil))
-	d.calls, d.journal = from.calls, from.journal
+	d.calls, d.journal, d.names = from.calls, from.journal, h.root.names
 	for inode, a := range from.attributes {
 		d.attributes[inode] = &a
 	}
@@ -106,7 +106,7 @@ func (h *Host) WriteBack() (err error) {
 // WriteBackDuring is WriteBack for one disk, while a call on it is suspended. The kernel writes no page of a file that
 // is being truncated, so that file is left out.
 func (h *Host) WriteBackDuring(d *Disk, c Call) error {
-	return h.writeBack(d, func(path string) bool { return c.Kind != Truncate || path != c.Path })
+	return h.writeBack(d, func(path string) bool { return c.Kind != Truncate || path != c.actual() })
 }
 
 // WasMapped is Disk.WasMapped for all disks that the host has had.

@@ -54,7 +54,15 @@ func (d *Disk) Deduplicate(s *Snapshot) {
 }
 
 // Paths returns the path of each file, in order.
-func (d *Disk) Paths() (paths []string) {
+func (d *Disk) Paths() []string {
+	paths := d.actualPaths()
+	for i, path := range paths {
+		paths[i] = shown(d.names, path)
+	}
+	return paths
+}
+
+func (d *Disk) actualPaths() (paths []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.disk.WalkContents(func(path string, _ uint64, dir bool, _ crashfs.Contents) {

@@ -82,6 +82,9 @@ const TopicPrefix = "purgelab-"
 // ClusterNames is a regular expression that matches each result of NewClusterName.
 const ClusterNames = `purgelab[a-z2-7]{12}`
 
+// OwnNames is a regular expression that matches those, and the name of each topic.
+const OwnNames = ClusterNames + `|` + TopicPrefix + `[a-z2-7]{12}`
+
 // NewClusterName returns a random word that is a valid name for a database and for a bucket.
 func NewClusterName() string { return "purgelab" + strings.ToLower(rand.Text()[:12]) }
 
@@ -127,7 +130,7 @@ type Config struct {
 	// for concurrent use, and drops repetitions.
 	Warn func(format string, args ...any)
 	// Redact must be applied to each quotation of a program's reply, before that is shortened.
-	Redact secrets.Replacer
+	Redact *secrets.Quoter
 	// Quote is the only way in which the text of a log may reach an error.
 	Quote cluster.Quote
 	// Doubt takes the reason why the history cannot show what it should. The probe can then fail, but not pass. It is safe

@@ -3,6 +3,7 @@ package adapter
 import (
 	"errors"
 	"net/http"
+	"slices"
 
 	"purgelab/internal/secrets"
 )
@@ -31,12 +32,23 @@ func Limit(err error) error { return marked{err, ErrLimit} }
 // accuses a broker that keeps giving such errors.
 func IsReply(err error) bool { return errors.Is(err, ErrReply) && !errors.Is(err, ErrLimit) }
 
-// RedactReply applies r, unless it is nil, to the text of an error with which the broker has answered.
-func RedactReply(err error, r secrets.Replacer) error {
-	if r == nil || !errors.Is(err, ErrReply) && !errors.Is(err, ErrLimit) {
+// Redact returns an error of a client or a Broker with a text that a report may quote. The probe's own errors stay, because
+// their quotations have passed q.
+func Redact(err error, q *secrets.Quoter) error {
+	is := func(marks ...error) bool {
+		return slices.ContainsFunc(marks, func(mark error) bool { return errors.Is(err, mark) })
+	}
+	_, violation := errors.AsType[*Violation](err)
+	_, internal := errors.AsType[*InternalError](err)
+	switch {
+	case err == nil || q == nil || violation || internal:
+		return err
+	case is(ErrReply, ErrLimit, ErrBusy) || Status(err) != 0:
+		return reworded{err, q.Text(err.Error())}
+	case is(ErrProtocol, ErrExited, ErrSetup):
 		return err
 	}
-	return reworded{err, r.Replace(err.Error())}
+	return reworded{err, q.ClientError(err.Error())}
 }
 
 type reworded struct {

@@ -126,6 +126,7 @@ func SecretsOf(o *Options) secrets.Filter {
 		Commands:    []string{o.NodeCommand, o.CleanupCommand, o.FaultCommand, o.HealCommand},
 		Arguments:   o.Command[min(len(o.Command), 1):],
 		Environment: os.Environ(),
+		OwnNames:    adapter.OwnNames,
 	}
 	if len(o.Command) > 0 {
 		s.Program = o.Command[0]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -39,9 +40,11 @@ type Output struct {
 	// Owner, if not nil, takes the leftovers and the internal errors of a probe whose result nobody sees.
 	Owner *Output
 
-	log     io.Writer
-	secrets secrets.Filter
-	options config.Options
+	log      io.Writer
+	secrets  secrets.Filter
+	quoter   *secrets.Quoter
+	withheld secrets.Withheld
+	options  config.Options
 	// quoted holds the lines of logs that the terminal has got.
 	quoted                 sync.Map
 	warnings, adapterNotes []string
@@ -57,14 +60,41 @@ func NewOutput(o *config.Options) *Output {
 	if log == nil {
 		log = io.Discard
 	}
-	return &Output{log: log, secrets: config.SecretsOf(o), options: *o}
+	out := &Output{log: log, secrets: config.SecretsOf(o), options: *o}
+	if o.Terminal {
+		out.withheld.Show = func(line string) { cmp.Or(out.Owner, out).showOnce("the complete text", line) }
+	}
+	out.quoter = out.secrets.Quoter(&out.withheld)
+	if o.ShareLogs {
+		out.quoter = out.secrets.Quoter(nil)
+	}
+	return out
+}
+
+// Quoter returns the filter for all text of the broker and its adapter. Unless the user shares the logs, it abridges that text.
+func (o *Output) Quoter() *secrets.Quoter { return o.quoter }
+
+// WithWithheld returns a copy of some logs that also has the complete texts of the Quoter, if there are any.
+func (o *Output) WithWithheld(logs Logs) Logs {
+	all := Logs{}
+	maps.Copy(all, logs)
+	if text := o.withheld.Log(); len(text) > 0 {
+		all[secrets.WithheldLog] = text
+	}
+	return all
 }
 
 // Redact returns the text of an error without the user's secrets.
 func (o *Output) Redact(err error) string { return o.secrets.Own.Replace(err.Error()) }
 
-// RedactLogs removes the user's secrets from the logs in a directory, once their programs have ended.
+// RedactLogs removes the user's secrets from the logs in a directory, once their programs have ended. It adds
+// the complete texts of the Quoter.
 func (o *Output) RedactLogs(dir string) {
+	for name, text := range o.WithWithheld(nil) {
+		if err := output.WriteFile(filepath.Join(dir, name), text); err != nil {
+			o.Warn("could not keep the complete replies: %v", err)
+		}
+	}
 	if err := o.secrets.Logs(dir); err != nil {
 		o.WarnOfLeftover("could not remove the arguments of your commands from the logs in %s: %v", dir, err)
 	}
@@ -76,11 +106,17 @@ func (o *Output) QuoteLog(log string) string {
 	if o.options.ShareLogs {
 		return line
 	}
-	o = cmp.Or(o.Owner, o)
-	if _, seen := o.quoted.LoadOrStore(line, true); o.options.Terminal && line != "" && !seen && o.logged.Add(1) <= maxLoggedWarnings {
-		o.Say("%s ends with: %s", filepath.Base(log), line)
+	if o = cmp.Or(o.Owner, o); o.options.Terminal && line != "" {
+		o.showOnce(filepath.Base(log)+" ends with", line)
 	}
 	return ""
+}
+
+// showOnce prints a line that only a terminal may get, unless it has printed that line or too many.
+func (o *Output) showOnce(label, line string) {
+	if _, seen := o.quoted.LoadOrStore(line, true); !seen && o.logged.Add(1) <= maxLoggedWarnings {
+		o.Say("%s: %s", label, line)
+	}
 }
 
 // Warnings returns the warnings so far.

@@ -161,7 +161,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		}
 		return err
 	})
-	err = adapter.RedactReply(err, c.options.Redact)
+	err = adapter.Redact(err, c.options.Redact)
 	c.redactUnsent(answer.Records)
 	c.noteResult(err)
 	c.noteLatency(time.Since(begin), err)

@@ -47,7 +47,7 @@ type Options struct {
 	// Stuck, if not nil, lets a script record a wrong counter early, rather than keep those scripts waiting.
 	Stuck *StuckCounters
 	// Redact, if not nil, removes secrets from the broker's errors, and from the messages that no client has sent.
-	Redact secrets.Replacer
+	Redact *secrets.Quoter
 	// Replied, if not nil, takes the latency of each request in a fault-free period.
 	Replied func(time.Duration)
 }

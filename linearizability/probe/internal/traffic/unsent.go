@@ -30,7 +30,7 @@ func (t *Traffic) redactUnsent(records []operation.Record) {
 			continue
 		}
 		if _, sent := t.chosenNames.Load(r.Payload); !sent {
-			records[i].Payload = op.Payload(t.options.Redact.Replace(string(r.Payload)))
+			records[i].Payload = op.Payload(t.options.Redact.Text(string(r.Payload)))
 		}
 	}
 }

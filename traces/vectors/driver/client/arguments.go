@@ -4,42 +4,39 @@ import (
 	"os"
 	"slices"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/internal/secrets"
 	"purgelab/traces/vectors/adapter"
 )
 
 // A Redactor removes the arguments and the environment of a command from what that program has written, because any may be a password.
-// Its zero value removes nothing.
-type Redactor struct{ filter *secrets.Filter }
-
-// NewRedactor returns the Redactor for a command. It spares the program, and the names of flags and of existing files.
-func NewRedactor(command []string) Redactor {
-	if len(command) == 0 {
-		return Redactor{}
-	}
-	return Redactor{new(secrets.New(secrets.Sources{Program: command[0], Arguments: command[1:], Environment: os.Environ(), GoFlags: true}))}
+type Redactor struct {
+	filter secrets.Filter
+	quoter *secrets.Quoter
 }
 
-// Text removes the arguments and their parts from an error or a diagnostic.
-func (r Redactor) Text(text string) string {
-	if r.filter == nil {
-		return text
-	}
-	return r.filter.Foreign.Replace(text)
+// NewRedactor returns the Redactor for a command. It spares the program, and the names of flags and of existing files. Unless
+// withheld is nil, it also abridges the texts of replies.
+func NewRedactor(command []string, withheld *secrets.Withheld) *Redactor {
+	filter := secrets.New(secrets.Sources{Program: command[0], Arguments: command[1:], Environment: os.Environ(), GoFlags: true})
+	return &Redactor{filter, filter.Quoter(withheld)}
 }
 
-// Call removes the arguments from the name of a call. Plain words and numbers stay, because they name the call.
-func (r Redactor) Call(name string) string {
-	if r.filter == nil {
-		return name
+// Text removes the arguments and their parts from a diagnostic.
+func (r *Redactor) Text(text string) string { return r.filter.Foreign.Replace(text) }
+
+// Call removes the arguments from the name of a call. Common words and numbers stay, because they name the call.
+func (r *Redactor) Call(name string) string {
+	if name == "" {
+		return ""
 	}
-	return r.filter.Own.Replace(name)
+	return r.quoter.Name(r.filter.Own.Replace(name))
 }
 
-// reply removes the arguments from every text of a reply. It leaves the words of the protocol, and the messages that the driver
+// reply filters every text of a reply. It leaves the words of the protocol, and the messages that the driver
 // has sent, so that no verdict changes.
-func (r Redactor) reply(reply *adapter.Reply) {
-	reply.Why, reply.Call = r.Text(reply.Why), r.Call(reply.Call)
+func (r *Redactor) reply(reply *adapter.Reply) {
+	reply.Why, reply.Call = r.quoter.Text(reply.Why), r.Call(reply.Call)
 	results := []adapter.Result{adapter.OK, adapter.Invalid, adapter.Refused, adapter.Error, adapter.Stopped}
 	reply.Result = unlessAmong(r, results, reply.Result)
 	for i, suite := range reply.Suites {
@@ -54,15 +51,30 @@ func (r Redactor) reply(reply *adapter.Reply) {
 	}
 }
 
-func unlessAmong[T ~string](r Redactor, known []T, word T) T {
+func unlessAmong[T ~string](r *Redactor, known []T, word T) T {
 	if slices.Contains(known, word) {
 		return word
 	}
-	return T(r.Text(string(word)))
+	return T(r.quoter.Mistake(string(word)))
 }
 
-func (r Redactor) messages(messages []string) {
-	for i := 0; r.filter != nil && i < len(messages); i++ {
-		messages[i] = r.filter.Message(messages[i])
+func (r *Redactor) messages(messages []string) {
+	for i, m := range messages {
+		messages[i] = r.quoter.Message(m)
 	}
 }
+
+// redact returns the Redactor for all text of the adapter that a report may quote.
+func (p *Process) redact() *Redactor {
+	if p.redactor == nil {
+		var withheld *secrets.Withheld
+		if p.ExitLogs != nil {
+			withheld = &p.ExitLogs.replies
+		}
+		p.redactor = NewRedactor(p.Command, withheld)
+	}
+	return p.redactor
+}
+
+// Names returns the filter for the names of the log's files.
+func (p *Process) Names() powerfs.NameFilter { return p.redact().quoter }

@@ -8,12 +8,15 @@ import (
 	"sync"
 
 	"purgelab/internal/output"
+	"purgelab/internal/secrets"
 )
 
 // ExitLogs keeps the standard error of adapters that have ended out of the reports. It writes one file for each cause,
 // so that reports can still tell two causes apart. It is safe for concurrent use.
 type ExitLogs struct {
 	Dir *output.Private
+
+	replies secrets.Withheld
 
 	mu    sync.Mutex
 	saved map[string]bool
@@ -37,7 +40,7 @@ func (l *ExitLogs) save(exit *ExitError) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.saved[name] {
-		if err := output.WriteFile(name, []byte(exit.Stderr+"\n")); err != nil {
+		if err := output.Stream(name, output.Unedited, output.Bytes(exit.Stderr+"\n")); err != nil {
 			return "its standard error could not be kept: " + err.Error()
 		}
 	}
@@ -46,4 +49,18 @@ func (l *ExitLogs) save(exit *ExitError) string {
 	}
 	l.saved[name] = true
 	return "its standard error is in " + name
+}
+
+// SaveReplies stores the complete texts of the replies that were abridged, and returns the name of their file. That is "" if there are none.
+func (l *ExitLogs) SaveReplies() (string, error) {
+	text := l.replies.Log()
+	if len(text) == 0 {
+		return "", nil
+	}
+	dir, err := l.Dir.Create()
+	if err != nil {
+		return "", err
+	}
+	name := filepath.Join(dir, secrets.WithheldLog)
+	return name, output.Stream(name, output.Unedited, output.Bytes(text))
 }

@@ -72,19 +72,18 @@ type Process struct {
 	Command []string
 	Timeout time.Duration // for each request; the first includes the start of the process
 	Stderr  io.Writer     // if set, it gets the adapter's standard error
-	// ExitLogs, if set, takes the standard error of an adapter that has ended, which no error then quotes.
+	// ExitLogs, if set, takes the standard error of an adapter that has ended, which no error then quotes, and its complete replies.
 	ExitLogs *ExitLogs
 	// MemoryLimit, unless it is 0, bounds the bytes of memory that the adapter and its children have.
 	MemoryLimit int64
 
-	cmd     *exec.Cmd // nil unless the process runs
-	input   *os.File
-	output  *os.File
-	replies *bufio.Reader
-	line    []byte // keeps its capacity, because growing it would cost as much as decoding the view of a filling
-	stderr  *lastWrites
-	// redactor is for all text of the adapter that a report may quote.
-	redactor Redactor
+	cmd      *exec.Cmd // nil unless the process runs
+	input    *os.File
+	output   *os.File
+	replies  *bufio.Reader
+	line     []byte // keeps its capacity, because growing it would cost as much as decoding the view of a filling
+	stderr   *lastWrites
+	redactor *Redactor // see redact
 	// launch starts the process, unless it is nil.
 	launch func(*exec.Cmd) error
 	// FillingBytes is the room that a view needs for the messages of a filling.
@@ -142,11 +141,11 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 	}
 	reply, err := decode(line)
 	if err != nil {
-		text := excerpt.Name(p.redactor.Text(string(bytes.TrimSpace(line))))
-		cause := fmt.Sprintf("%s, in the line %s; other output belongs on standard error", p.redactor.Text(err.Error()), text)
+		text := excerpt.Name(p.redact().quoter.MalformedLine(string(bytes.TrimSpace(line))))
+		cause := fmt.Sprintf("%s, in the line %s; other output belongs on standard error", p.redact().quoter.Mistake(err.Error()), text)
 		return adapter.Reply{}, &ProtocolError{request.Do, cause}
 	}
-	p.redactor.reply(&reply)
+	p.redact().reply(&reply)
 	return reply, nil
 }
 
@@ -232,9 +231,6 @@ func (p *Process) start() error {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
-	if p.redactor == (Redactor{}) {
-		p.redactor = NewRedactor(p.Command)
-	}
 	p.replies = bufio.NewReaderSize(&p.pipe, 1<<20)
 	p.pid.Store(int64(cmd.Process.Pid))
 	watching, stop := context.WithCancel(context.Background())
@@ -271,7 +267,7 @@ func (p *Process) end(grace time.Duration) *ExitError {
 	// Unless it is traced, the process is not reaped yet, so its ID still names its group.
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 	_ = powerfs.Wait(p.cmd) // ProcessState has the outcome
-	exit := &ExitError{Status: p.cmd.ProcessState.String(), Stderr: p.redactor.Text(p.stderr.cause())}
+	exit := &ExitError{Status: p.cmd.ProcessState.String(), Stderr: p.redact().Text(p.stderr.cause())}
 	p.pid.Store(0)
 	p.cmd = nil
 	return exit

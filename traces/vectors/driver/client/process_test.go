@@ -33,8 +33,8 @@ func TestRedactorRemovesEachFormOfAPassword(t *testing.T) {
 		{[]string{"(a+)\xff", "", "-"}, "got (a+)\xff - ", "got [argument] - "},
 		{[]string{"-segment", "40", "process.go"}, "process.go: segment 40 is sealed", "process.go: segment 40 is sealed"},
 	} {
-		require.Equal(t, c.want, client.NewRedactor(append([]string{"adapter"}, c.arguments...)).Text(c.text), c.arguments)
+		require.Equal(t, c.want, client.NewRedactor(append([]string{"adapter"}, c.arguments...), nil).Text(c.text), c.arguments)
 	}
-	redactor := client.NewRedactor([]string{"adapter", "fsync", "s3://me:swordfish@host"})
+	redactor := client.NewRedactor([]string{"adapter", "fsync", "s3://me:swordfish@host"}, nil)
 	require.Equal(t, "fsync [argument]/1.seg", redactor.Call("fsync s3://me:swordfish@host/1.seg"))
 }

@@ -110,6 +110,7 @@ func Mount(log client.Adapter, declared client.Declaration, traits *Traits) (*Di
 		return nil, fmt.Errorf("mounting the driver's disk: %w", err)
 	}
 	if process, ok := log.(*client.Process); ok {
+		host.FilterNames(process.Names())
 		process.RestartWith(host.Start) // so that its sync and syncfs reach the disks
 	}
 	return &Directory{

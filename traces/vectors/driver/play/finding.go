@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 
+	"purgelab/internal/secrets"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver/judge"
 )
@@ -38,15 +39,16 @@ func (f Finding) SameAs(g Finding) bool {
 	return f.Step == g.Step && f.Guarantee == g.Guarantee && f.Symptom == g.Symptom && f.Reopening == g.Reopening
 }
 
-// ErrorPattern returns the log's own error without its numbers, paths and quoted values, or "" for a wrong view.
+// ErrorPattern returns the log's own error without its numbers, paths and quoted values, or "" for a wrong view. It
+// also lacks the words that may be passwords, whether or not this run's reports quote them.
 func (f Finding) ErrorPattern() string {
 	if f.Guarantee != vectors.Opens && !NeedsFullDisk(f.Guarantee) {
 		return ""
 	}
-	return variableWord.ReplaceAllLiteralString(f.Found, "*")
+	return variableWord.ReplaceAllLiteralString(secrets.Abridge(f.Found), "*")
 }
 
-var variableWord = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*[0-9/]\S*`)
+var variableWord = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*(?:[0-9/]|` + secrets.Marks + `)\S*`)
 
 // RejectsOrInvents reports whether the log has refused its disk, or has served what it should have discarded.
 func (f Finding) RejectsOrInvents() bool {

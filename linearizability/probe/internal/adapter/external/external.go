@@ -120,7 +120,7 @@ func invalid(f string, err error) error {
 
 // invalidValue is invalid for an error that quotes a value of the response.
 func (b *broker) invalidValue(f string, err error) error {
-	return invalid(f, errors.New(b.redact(err.Error())))
+	return invalid(f, errors.New(b.Redact.Mistake(err.Error())))
 }
 
 // parse returns the value of a response line of the type "ok", and an error for any other.
@@ -141,7 +141,7 @@ func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 		ErrorReply  string `json:"error_reply"`
 	}
 	_ = json.Unmarshal(response.Value, &failure) // the note is optional
-	err := errors.New(cmp.Or(b.redact(cmp.Or(failure.Limit, failure.ErrorReply, failure.Note)), "the adapter gave no reason"))
+	err := errors.New(cmp.Or(b.Redact.Text(cmp.Or(failure.Limit, failure.ErrorReply, failure.Note)), "the adapter gave no reason"))
 	if failure.Limit != "" {
 		err = adapter.Limit(err)
 	}
@@ -156,15 +156,10 @@ func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 	return nil, err
 }
 
-// redact removes the user's secrets from a text that the adapter has written.
-func (b *broker) redact(text string) string {
-	if b.Redact == nil {
-		return text
-	}
-	return b.Redact.Replace(text)
+// quote returns a line that is no response, for an error.
+func (b *broker) quote(line []byte) string {
+	return excerpt.Value(b.Redact.MalformedLine(string(line)))
 }
-
-func (b *broker) quote(line []byte) string { return excerpt.Value(b.redact(string(line))) }
 
 // checkEnvelope warns of unknown top-level fields in a response.
 func (b *broker) checkEnvelope(f string, line []byte) {
@@ -172,7 +167,7 @@ func (b *broker) checkEnvelope(f string, line []byte) {
 	_ = json.Unmarshal(line, &fields) // parse has parsed the line
 	for name := range fields {
 		if !slices.Contains([]string{"type", "value", "f"}, strings.ToLower(name)) {
-			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(b.redact(name)))
+			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(b.Redact.Mistake(name)))
 		}
 	}
 }
@@ -220,7 +215,7 @@ func (b *broker) parseAnswer(f string, o *operation.Op, response json.RawMessage
 		return nil, invalid(f, errors.New("code: expected a reply code of the contract; report any other error as the request's failure"))
 	}
 	for _, note := range recording.Notes {
-		b.Warn("in the adapter's response to %s, %s: %s", f, b.redact(note.What), b.redact(note.Why))
+		b.Warn("in the adapter's response to %s, %s: %s", f, b.Redact.Mistake(note.What), b.Redact.Mistake(note.Why))
 	}
 	return &recording.Ops[0], nil
 }
@@ -231,7 +226,17 @@ func (b *broker) checkAnswer(o *operation.Op) error {
 	if b.needsPositions && o.F == operation.Append && o.Answer.Code == op.OK && o.Answer.Position == nil {
 		return errors.New("position: required, because poll-offset and purge-below name only positions that appends have returned")
 	}
-	return b.contract.Accepts(o)
+	if b.hasPassword(o.Answer.Position) || slices.ContainsFunc(o.Answer.Records, func(r operation.Record) bool { return b.hasPassword(r.At) }) {
+		return errors.New("a position contains one of your passwords, and the history cannot omit a position; let the adapter leave that part out")
+	}
+	if err := b.contract.Accepts(o); err != nil {
+		return errors.New(b.Redact.Mistake(err.Error()))
+	}
+	return nil
+}
+
+func (b *broker) hasPassword(at *operation.Position) bool {
+	return at != nil && at.Opaque() && b.Redact.HasPassword(at.String())
 }
 
 // request sends a request that no history records, on a new connection to a node.
@@ -271,7 +276,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	if err != nil {
 		return adapter.Profile{}, b.invalidValue("create", err)
 	}
-	b.features = d.Features
+	b.features, d.Version = d.Features, b.Redact.Version(d.Version)
 	b.fences, b.needsPositions = d.Fences, b.contract.HasOpaquePositions() && (d.Has(operation.FeaturePollOffset) || d.Has(operation.FeaturePurgeBelow))
 	// Concurrent clients may re-create the topic only in a script on one node, where the probe knows which requests overlap
 	// the re-creation. Otherwise a delayed request for the old topic could reach the new one unnoticed.
@@ -291,6 +296,9 @@ func (d *declaration) validate(c *contract.Contract) error {
 		if !slices.Contains(adapter.Omittable, operation.Feature(name)) {
 			return fmt.Errorf("without: unknown request %q; the requests are %v", name, adapter.Omittable)
 		}
+	}
+	if _, err := c.Weaken(d.Allow); err != nil {
+		return err
 	}
 	switch {
 	case c.HasOpaquePositions() && d.Has(operation.FeatureSubjects):

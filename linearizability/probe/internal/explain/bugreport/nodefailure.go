@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/report"
@@ -60,6 +61,9 @@ func (p probe) logs(all bool) (sections []report.Section) {
 	if !p.ShareLogs {
 		where := fmt.Sprintf("The logs of this run may hold passwords, so they are only in the private directory %s. With %s, a report quotes a node that has failed.",
 			code(p.LogsDir()), code("--share-logs"))
+		if _, err := p.ReadLog(secrets.WithheldLog); err == nil {
+			where += fmt.Sprintf(" The log %s has the words in place of %s.", code(secrets.WithheldLog), code(secrets.Private))
+		}
 		return []report.Section{{Paragraphs: []string{where}}}
 	}
 	for node := range p.Nodes {

@@ -36,6 +36,8 @@ type Options struct {
 	Owner *Owner
 	// Quote is for the log of a node that has failed to start.
 	Quote Quote
+	// Names, if not nil, filters the paths in the calls to the disks.
+	Names powerfs.NameFilter
 	// Interrupt, once it is closed, keeps Close from waiting for a node that still holds its disk.
 	Interrupt <-chan struct{}
 	// Warn, if not nil, takes what is suspicious about a node but no failure.
@@ -121,6 +123,9 @@ func New(o Options) (_ *Cluster, err error) {
 		if o.Disk != "" {
 			if n.disk, err = powerfs.MountKind(o.Disk, n.DataDir, o.Owner != nil); err != nil {
 				return nil, err
+			}
+			if disk, seesCalls := n.disk.(*powerfs.Disk); seesCalls {
+				disk.FilterNames(o.Names)
 			}
 		}
 		c.Nodes = append(c.Nodes, n)

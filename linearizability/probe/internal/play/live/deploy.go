@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
@@ -41,7 +42,7 @@ type Deployment struct {
 func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	nodes, err := cluster.New(cluster.Options{
 		Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), Owner: p.DataOwnerIDs,
-		Warn: cmp.Or(p.Owner, p.Output).WarnNow, Quote: p.QuoteLog, Interrupt: ctx.Done(),
+		Warn: cmp.Or(p.Owner, p.Output).WarnNow, Quote: p.QuoteLog, Names: p.Quoter(), Interrupt: ctx.Done(),
 	})
 	if err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	d, c := &Deployment{Cluster: nodes, logs: logs, key: p.DeploymentKey()}, p.Topic.config(p.WarnNow)
 	p.Say("starting %s on loopback", p.Target)
 	c.Logs = logs
-	if err = startStoreProxies(nodes, p.StoreServer()); err == nil {
+	if err = startStoreProxies(nodes, p.StoreServer(), p.Quoter()); err == nil {
 		err = p.Adapter.Launch(ctx, nodes, &c)
 	}
 	if errors.Is(err, adapter.ErrSetup) {
@@ -67,12 +68,13 @@ func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 }
 
 // startStoreProxies gives each node a proxy for a server, unless that is the zero value.
-func startStoreProxies(nodes *cluster.Cluster, server storeproxy.Server) error {
+func startStoreProxies(nodes *cluster.Cluster, server storeproxy.Server, names *secrets.Quoter) error {
 	for i := 0; server.Addr != "" && i < len(nodes.Nodes); i++ {
 		proxy, err := storeproxy.Start(server)
 		if err != nil {
 			return err
 		}
+		proxy.FilterNames(names)
 		nodes.Nodes[i].Store = proxy
 		nodes.OnClose(proxy.Close)
 	}

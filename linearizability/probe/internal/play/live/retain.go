@@ -45,7 +45,8 @@ func readLogs(dir string) play.Logs {
 
 // Retain keeps the probe's history and the given logs in memory, so that its output directory can be removed.
 func (p *Probe) Retain(logs play.Logs) {
-	if p.logs = logs; p.recorded == nil && p.History != nil {
+	p.logs = p.WithWithheld(logs)
+	if p.recorded == nil && p.History != nil {
 		p.recorded, _ = os.ReadFile(p.Path(result.HistoryFile)) // the probe has just read that file
 	}
 }

@@ -60,7 +60,7 @@ func (t *Topic) Open(open func(adapter.Config) (adapter.Broker, error), nodes *D
 func (t *Topic) config(warn func(string, ...any)) adapter.Config {
 	p, c := t.probe, t.probe.AdapterConfig()
 	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.LogsDir(), cmp.Or(p.Log, io.Discard), warn
-	c.Redact, c.Quote = p.Secrets().Foreign, p.QuoteLog
+	c.Redact, c.Quote = p.Quoter(), p.QuoteLog
 	c.Doubt = func(err error) { p.doubt.CompareAndSwap(nil, &err) }
 	return c
 }
@@ -90,7 +90,7 @@ func (t *Topic) describe() runner.Topic {
 	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.Secrets().Own, Options: traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Replicas: p.Nodes, Varied: p.Vary,
 		PayloadBytes: p.PayloadBytes(), SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
-		Contract: &t.Contract, MaxTimeout: p.MaxTimeout, Replied: p.Replied, Redact: p.Secrets().Foreign,
+		Contract: &t.Contract, MaxTimeout: p.MaxTimeout, Replied: p.Replied, Redact: p.Quoter(),
 	}}
 }
 
@@ -106,7 +106,7 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 		if err == nil {
 			return profile, nil
 		}
-		err = adapter.RedactReply(err, p.Secrets().Foreign)
+		err = adapter.Redact(err, p.Quoter())
 		if nodes != nil {
 			if err := cmp.Or(nodes.LackingCall(), errors.Join(nodes.FailedToStart()...)); err != nil {
 				return profile, err
@@ -142,7 +142,7 @@ func (t *Topic) Delete(ctx context.Context) {
 		err = t.Broker.Delete(ctx) // the broker may still be recovering from a fault
 	}
 	if err != nil && t.created {
-		t.probe.WarnOfLeftover("could not delete the topic %s: %v", t.probe.Result.Topic, err)
+		t.probe.WarnOfLeftover("could not delete the topic %s: %v", t.probe.Result.Topic, adapter.Redact(err, t.probe.Quoter()))
 	}
 }
 
@@ -188,7 +188,9 @@ func (t *Topic) TryAppend(ctx context.Context) (_ *operation.Position, acknowled
 
 func (t *Topic) selectContract(profile *adapter.Profile) error {
 	p, r := t.probe, t.probe.Result
-	profile.Version = p.Secrets().Foreign.Replace(profile.Version)
+	if len(p.Command) == 0 { // the version of an adapter program has passed the Quoter
+		profile.Version = p.Secrets().Foreign.Replace(profile.Version)
+	}
 	r.Version, r.Semantics = profile.Version, profile.Semantics
 	allow, _ := p.Waivers("")
 	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, allow))))
