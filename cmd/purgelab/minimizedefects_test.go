@@ -51,7 +51,7 @@ func TestSmallRuns(t *testing.T) {
 		}
 		t.Run(r.Defect, func(t *testing.T) {
 			t.Parallel()
-			anew := "to regenerate it: purgelab minimize --defects " + minimizedRuns + ".md " + r.Defect
+			anew := "to regenerate it: purgelab minimize --force --defects " + minimizedRuns + ".md " + r.Defect
 			require.Contains(t, r.Replay, " --defect "+r.Defect)
 			require.True(t, violates(t, r.Replay, r.Property), "%s: %s holds: %s", r.Replay, r.Property, anew)
 			right := strings.Replace(r.Replay, " --defect "+r.Defect, "", 1)

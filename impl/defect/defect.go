@@ -9,8 +9,8 @@
 // To add a defect, add its switch here and a row to linearizability/selfcheck/teeth/table.go, and a command to
 // cmd/purgelab/uncaught.go. Then update the two stored tables, from the repository root:
 //
-//	purgelab teeth NAME --out linearizability/selfcheck/teeth/testdata/matrix.md
-//	purgelab minimize --defects linearizability/minimize/testdata/defects.md NAME
+//	purgelab teeth NAME --force --out linearizability/selfcheck/teeth/testdata/matrix.md
+//	purgelab minimize --force --defects linearizability/minimize/testdata/defects.md NAME
 package defect
 
 import (

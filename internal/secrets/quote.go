@@ -59,7 +59,7 @@ func (q *Quoter) MalformedLine(text string) string {
 	return q.quote(text, treatment{abridge: Abridge, urgent: true})
 }
 
-// Mistake is for a word that the protocol does not have, or for a sentence that quotes one. It keeps a misspelled word.
+// Mistake is for a value that the protocol does not allow, or for a sentence that quotes one. It keeps a misspelled word.
 func (q *Quoter) Mistake(text string) string {
 	return q.quote(text, treatment{abridge: func(text string) string { return abridge(text, isPlain) }, urgent: true})
 }

@@ -20,7 +20,7 @@ func TestDocument(t *testing.T) {
 	require.NoError(t, err)
 	for _, x := range WithScenarios(Table, own) {
 		row := regexp.MustCompile(`(?m)^\| ` + x.Name + ` \|.*$`).FindString(string(raw))
-		require.NotEmpty(t, row, "%s has no row: purgelab teeth %s --out linearizability/selfcheck/teeth/testdata/matrix.md", x.Name, x.Name)
+		require.NotEmpty(t, row, "%s has no row: purgelab teeth %s --force --out linearizability/selfcheck/teeth/testdata/matrix.md", x.Name, x.Name)
 		cells := strings.Split(strings.Trim(row, "| "), " | ")
 		require.Len(t, cells, 3+len(Layers), row)
 		require.Equal(t, []string{x.Design, x.Property}, cells[1:3], x.Name)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -64,7 +65,7 @@ func (c *client) sendUnrecorded(ctx context.Context, o *operation.Op) (operation
 		err = fmt.Errorf("refused with %s", answer.Code)
 	}
 	if err != nil {
-		return answer, c.describe(o.F, err)
+		return answer, c.describe(o.F, adapter.Redact(err, c.options.Redact))
 	}
 	return answer, nil
 }

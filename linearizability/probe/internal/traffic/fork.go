@@ -83,6 +83,7 @@ func (p *Past) Fork(w io.Writer, lines, reserved int, neighbours Neighbours) *Fo
 	}
 	t := New(old.broker, old.profile, r, options)
 	t.purgeDelays, t.clients[0].connections = old.purgeDelays, old.clients[0].connections
+	t.inheritNames(old)
 	f := &Fork{Player: t.Player(max(reserved, old.generator.appended())), Recorder: r}
 
 	var inFlight []operation.Op

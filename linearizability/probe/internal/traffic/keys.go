@@ -69,6 +69,7 @@ func (s *settling) compareKeys(ctx context.Context) error {
 		return nil // a wrong reply says more than a comparison would
 	}
 	v := logs.difference(&s.ledger)
+	v.Reason = s.options.Redact.Mistake(v.Reason) // a replica may hold any bytes as a key
 	s.Stop(v)
 	return v
 }
@@ -83,7 +84,10 @@ func (s *settling) readKeys(ctx context.Context, logs keyedLogs) error {
 		})
 		cancel()
 		if err != nil {
-			return s.describe("reading the replica on "+cluster.NodeName(node), err)
+			return s.describe("reading the replica on "+cluster.NodeName(node), adapter.Redact(err, s.options.Redact))
+		}
+		for i, r := range logs[node].Records {
+			logs[node].Records[i].Name = s.quoteUnsent(r.Name)
 		}
 	}
 	return nil

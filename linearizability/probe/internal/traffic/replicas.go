@@ -114,7 +114,8 @@ func (s *settling) readReplica(ctx context.Context, reader adapter.ReplicaReadin
 	if len(log) > 0 && log[0].Payload != "" {
 		s.unpad(log)
 	}
-	return log, err
+	s.redactUnsent(log)
+	return log, adapter.Redact(err, s.options.Redact)
 }
 
 // dropUndoneCuts removes the oldest messages that the clients have read from all logs, if a replica lacks

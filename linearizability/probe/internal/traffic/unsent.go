@@ -24,13 +24,25 @@ func (t *Traffic) noteNames(names []op.Payload) {
 	}
 }
 
+// inheritNames is for clients that continue the history of others.
+func (t *Traffic) inheritNames(from *Traffic) {
+	for name := range from.chosenNames.Range {
+		t.chosenNames.Store(name, nil)
+	}
+}
+
 func (t *Traffic) redactUnsent(records []operation.Record) {
 	for i, r := range records {
-		if t.options.Redact == nil || isNumbered(r.Payload) {
-			continue
-		}
-		if _, sent := t.chosenNames.Load(r.Payload); !sent {
-			records[i].Payload = op.Payload(t.options.Redact.Text(string(r.Payload)))
-		}
+		records[i].Payload = t.quoteUnsent(r.Payload)
 	}
+}
+
+func (t *Traffic) quoteUnsent(message op.Payload) op.Payload {
+	if isNumbered(message) {
+		return message
+	}
+	if _, sent := t.chosenNames.Load(message); sent {
+		return message
+	}
+	return op.Payload(t.options.Redact.Text(string(message)))
 }
