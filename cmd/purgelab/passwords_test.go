@@ -142,6 +142,7 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
 		"an unknown feature":           {nil, responds("create", `response["value"]["features"] = FROM_FILES`), replay, exitUsage},
 		"a malformed line":             {nil, responds("append", `print(*FROM_FILES, REPLIED)`), replay, exitUsage},
 		"replays":                      {nil, namesItsServer, []string{"--replay", "steps.txt", "--replay", "steps.txt", "--faults", "none"}, exitViolated},
+		"a malformed line in a survey": {nil, []string{respond, "    print(REPLIED)\n" + respond}, []string{"--exhaustive"}, exitUsage},
 		"no start":                     {[]string{"Server((", "sys.exit(LOGGED)\nServer(("}, nil, replay, exitUndecided},
 		"no survey":                    {[]string{"Server((", "sys.exit(LOGGED)\nServer(("}, nil, []string{"--exhaustive"}, exitUndecided},
 		"adapter exits":                {nil, []string{respond, `    request["f"] == "append" and sys.exit(LOGGED)` + "\n" + respond}, replay, exitUsage},

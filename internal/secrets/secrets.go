@@ -59,7 +59,7 @@ type Replacer interface{ Replace(text string) string }
 // replacer removes known texts, and then whatever has the form of a credential.
 type replacer struct {
 	known *strings.Replacer
-	// words holds the passwords that count only as whole words.
+	// words holds the passwords that count only as whole words, in lower case.
 	words map[string]bool
 }
 
@@ -67,7 +67,7 @@ func (r replacer) Replace(text string) string {
 	text = r.known.Replace(text)
 	if len(r.words) > 0 {
 		text = word.ReplaceAllStringFunc(text, func(w string) string {
-			if r.words[w] {
+			if r.words[strings.ToLower(w)] {
 				return login
 			}
 			return w
@@ -136,7 +136,7 @@ func build(s Sources) Filter {
 	texts, words := slices.SortedFunc(maps.Keys(found), longestFirst), map[string]bool{}
 	for _, text := range texts {
 		if found[text] == credential && len(text) < minLength {
-			words[text] = true
+			words[strings.ToLower(text)] = true
 			continue
 		}
 		foreign = append(foreign, text, found.mark(text))

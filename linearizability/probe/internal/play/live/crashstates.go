@@ -45,7 +45,7 @@ func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan,
 			if logs == nil {
 				logs = lead.ReadLogs(d)
 			}
-			p.Retain(logs)
+			p.Retain(trace.WithWithheld(logs)) // the trace's topic has got the replies
 		}
 		states = append(states, p)
 	}

@@ -41,12 +41,15 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 	if err := c.Claim(false); err != nil {
 		return nil, err
 	}
-	s, err := pl.inspect(ctx, New(c))
+	p := New(c)
+	s, err := pl.inspect(ctx, p)
 	for pl.leaveOutFatalTrials(ctx, err) {
 		root.Say("starting the broker again, to survey its features without %s", strings.Join(pl.lacking, ", "))
-		s, err = pl.inspect(ctx, New(c))
+		p = New(c)
+		s, err = pl.inspect(ctx, p)
 	}
 	if err != nil {
+		p.RedactLogs(p.LogsDir())
 		return nil, fmt.Errorf("%w%s", err, New(c).whereLogsAre())
 	}
 	for _, r := range pl.fatal {
