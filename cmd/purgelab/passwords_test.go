@@ -213,8 +213,8 @@ func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 	const namesAFile = `if do == "open":
         path = q["dir"] + "/" + NAMED
         kept = open(path).read().split() if os.path.exists(path) else []
-    elif do == "apply" and q["op"]["kind"] == "append":
-        kept, reply = kept + q["op"]["messages"], {"result": "ok"}
+    elif do == "apply":
+        kept, reply = kept + q["op"]["messages"] if q["op"]["kind"] == "append" else [], {"result": "ok"}
         with open(path, "w") as file:
             file.write(" ".join(kept))
     elif do in ("view", "read"):
@@ -242,8 +242,13 @@ func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 			setPasswords(t)
 			require.NoError(t, os.WriteFile("leaks.py", []byte(strings.Replace(adapter, "CHANGE", c.change, 1)), 0o644))
 			var printed bytes.Buffer
+			ending := "--write-known=out/known.txt"
+			if c.change == namesAFile { // this log fails in many ways, and a list names no file
+				ending = "--fail-fast"
+				defer func() { require.Contains(t, printed.String(), "-[argument]-[private]") }()
+			}
 			code := execute(t.Context(), []string{
-				"vectors", "run", cases, "--case", "purge-009", "--out", "out", "--junit", "out/junit.xml", "--write-known", "out/known.txt",
+				"vectors", "run", cases, "--case", "purge-009", "--out", "out", "--junit", "out/junit.xml", ending,
 				"--", "python3", "leaks.py", "--key=swordfish",
 			}, &printed, &printed)
 			require.Equal(t, c.want, code, printed.String())

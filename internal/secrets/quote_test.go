@@ -18,7 +18,7 @@ func TestAnUnknownPasswordIsWithheld(t *testing.T) {
 		var withheld Withheld
 		q := New(Sources{}).Quoter(&withheld)
 		for _, quote := range []func(string) string{q.Text, q.ClientError, q.MalformedLine, q.Version, q.Message} {
-			for _, format := range []string{"log 1.2: denied for X.", `bad {"user":"X"}`, "open /tmp/X/1.seg", "login failed\nX\x00"} {
+			for _, format := range []string{"log 1.2: denied for X.", `bad {"user":"X"}`, "open data/X/1.seg", "login failed\nX\x00"} {
 				quoted := quote(strings.Replace(format, "X", password, 1))
 				require.Equal(t, strings.Replace(format, "X", Private, 1), quoted)
 				require.Equal(t, quoted, quote(quoted))
