@@ -226,9 +226,6 @@ func (l realLog) checkReport(t *testing.T, report *explain.Report, cases []play.
 		ofBookmarks := !l.bookmarks && (row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays)
 		leftOut := ofBookmarks || slices.Contains(l.untested, row.Guarantee)
 		masked := row.Guarantee == vectors.TornWrites && masksTears
-		if row.Guarantee == vectors.TornWrites && report.Smoke && l.cheap {
-			continue // only some appends of a class can be torn within a page, so the whole run decides
-		}
 		untested := row.Status == play.NotTested || masked && row.Status == play.Undecided
 		require.Equal(t, leftOut || masked, untested, "%s is %s", row.Guarantee, row.Status)
 		require.False(t, row.Status == play.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)

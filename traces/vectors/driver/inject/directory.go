@@ -73,6 +73,8 @@ type Observation struct {
 	Sizes []int
 	// Before holds the disk before each of the first powerfs.MaxSnapshots, in a survey.
 	Before []*powerfs.Snapshot
+	// After is the disk at the end of such a request, unless that has a crash.
+	After *powerfs.Snapshot
 	// FirstCall is the disk's number for the first of them. It is 0 for a request that only reads.
 	FirstCall int
 	// Hit is the call of the fault. Acknowledged is set if the reply ok has come before the crash, or despite the error.

@@ -38,7 +38,7 @@ type injection struct {
 	request string         // see RequestName
 	fault   *adapter.Fault // may be nil
 	target  CallID         // unless it is zero, it replaces the number of the fault's call
-	surveys bool           // see Setup
+	surveys bool           // see Aim
 
 	// The disk's lock guards these.
 	calls   []CallID
@@ -178,16 +178,16 @@ func (in *injection) freeze(acknowledged bool) {
 func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	m := &d.machines[q.Replica]
 	in := &injection{
-		disk: m.disk, threads: d.threads, request: client.RequestName(q), fault: q.Fault, target: d.aim.Call, surveys: d.setup.Surveys,
+		disk: m.disk, threads: d.threads, request: client.RequestName(q), fault: q.Fault, target: d.aim.Call, surveys: d.aim.Surveys,
 		counts: map[CallID]int{}, release: make(chan struct{}),
 	}
 	defer close(in.release)
 	trap := powerfs.Trap{Selector: powerfs.Selector{Kind: powerfs.Any, Nth: 1}, Reads: true}
 	trap.Ignores = func(c powerfs.Call) bool { return d.traits.files.note(c) || in.spares(c) }
-	if d.traits.maps.Load() {
+	if d.traits.maps.Load() && in.crashes() {
 		in.host = d.host
 	}
-	if in.crashes() && (in.surveys || in.host != nil) {
+	if in.surveys || in.host != nil {
 		trap.Before = in.prepareCall
 	}
 	if in.crashes() {
@@ -222,6 +222,9 @@ func (d *Directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	hits, _ := watch.Close()
 
 	d.latest.Calls, d.latest.Before = in.calls, in.before
+	if in.surveys && !in.crashes() {
+		d.latest.After = m.disk.Snapshot()
+	}
 	for _, c := range in.full {
 		d.latest.Written += c.Bytes
 		if !d.host.WasMapped() {

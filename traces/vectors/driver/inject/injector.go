@@ -35,8 +35,6 @@ type Setup struct {
 	Padding Padding
 	// FilledBytes is the room that a reply needs for the messages with which the log begins.
 	FilledBytes int
-	// Surveys is set if a request with a crash copies the disk before each of its calls.
-	Surveys bool
 	// Studies is set if each request waits for the log's threads, and reports the files that it has created or freed.
 	Studies bool
 	Repair  Repair
@@ -47,6 +45,8 @@ type Aim struct {
 	// Call identifies the call of the request's fault, unless it is zero.
 	Call  CallID
 	Crash CrashChoice
+	// Surveys is set if the request copies the disk before each of its calls, and after the last.
+	Surveys bool
 }
 
 // A Place is where a fault falls in a step.

@@ -25,13 +25,21 @@ type LossID struct {
 
 // LossIDs returns the identity of each disk. That of the harshest is zero.
 func LossIDs(all []powerfs.Aftermath) []LossID {
-	ids, counts := make([]LossID, len(all)), map[string]int{}
+	ids, counter := make([]LossID, len(all)), LossCounter{}
 	for i := 1; i < len(all); i++ {
-		changes := changesOf(all[i].Loss)
-		counts[changes]++
-		ids[i] = LossID{changes, counts[changes]}
+		ids[i] = counter.Next(all[i].Loss)
 	}
 	return ids
+}
+
+// A LossCounter identifies the power losses at one call.
+type LossCounter map[string]int
+
+// Next returns the identity of the next of those losses.
+func (counts LossCounter) Next(loss *powerfs.Loss) LossID {
+	changes := changesOf(loss)
+	counts[changes]++
+	return LossID{changes, counts[changes]}
 }
 
 func changesOf(loss *powerfs.Loss) string {

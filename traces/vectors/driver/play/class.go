@@ -11,7 +11,7 @@ import (
 )
 
 // Most targets repeat a kind of call that has already had its faults. A class names such a kind, by what the op and the
-// calls are, and knows no particular log. Classes order the runs; only a smoke run stops after them.
+// calls are and by what the fault can destroy, and knows no particular log. Classes order the runs; only a smoke run stops after them.
 
 // The levels of classes, from the fewest to the most.
 const (
@@ -20,7 +20,8 @@ const (
 	byCall = iota
 	// byPrevious adds the previous step to a power loss.
 	byPrevious
-	// byNeighbours tells apart the op, the fault, the call, and the calls before and after it.
+	// byNeighbours tells apart the op, the fault, the call, and the calls before and after it. A call also belongs to a
+	// class for each of the losses that its fault can cause.
 	byNeighbours
 	// byNext adds the next step to the class byCall of the other faults.
 	byNext
@@ -29,31 +30,37 @@ const (
 	levels
 )
 
-// classes holds the class of a target at each level. At a level with "", the target represents none.
-type classes [levels]string
+// classes holds those that a target represents at each level.
+type classes [levels][]string
 
 // classesOfCase returns the classes of the control with power losses, which each case needs.
 func (c *caseRunner) classesOfCase() (all classes) {
-	all[min(c.variant.levels()-1, byNext)] = c.Name
+	all[min(c.variant.levels()-1, byNext)] = []string{c.Name}
 	return all
 }
 
-// classesAt returns the classes of a fault at one of the calls of its step.
-func (c *caseRunner) classesAt(p Plan, call int, calls []inject.CallID) (all classes) {
+// classesAt returns the classes of a fault at one of the calls of its step, where a power loss can cause the given losses.
+func (c *caseRunner) classesAt(p Plan, call int, calls []inject.CallID, losses []inject.LossID) (all classes) {
 	s := c.Steps[p.Step]
 	what := fmt.Sprintln(stepName(s), p.Fault.name, p.Long != "")
 	messages := fmt.Sprintln(c.hasMessages(p.Step-1), c.hasMessages(p.Step))
-	all[byCall] = what + callText(calls, call) + messages
-	all[byNeighbours] = fmt.Sprintln(what, c.neighbourhood(calls, call), s.FaultsPerRun())
+	kind := what + callText(calls, call)
+	neighbours := fmt.Sprintln(what, c.neighbourhood(calls, call), s.FaultsPerRun())
+	all[byCall], all[byNeighbours] = []string{kind + messages}, []string{neighbours}
 	switch {
 	case p.Fault == PowerLoss: // what it destroys depends on what earlier steps have left
-		all[byPrevious] = all[byCall] + c.nameOfStep(p.Step-1)
-		all[byContext] = all[byNeighbours] + messages + c.nameOfStep(p.Step-1)
+		all[byPrevious] = []string{kind + messages + c.nameOfStep(p.Step-1)}
+		all[byContext] = []string{neighbours + messages + c.nameOfStep(p.Step-1)}
 	case p.Fault == ProcessCrash && c.declared.Has(adapter.PowerLoss):
 		// CrashThenPowerLoss recovers from the same disks.
+		losses = nil
 	default: // the next step decides whether the damage is repaired in time
-		all[byNext] = all[byCall] + c.nameOfStep(p.Step+1)
-		all[byContext] = all[byNeighbours] + messages + c.nameOfStep(p.Step+1)
+		all[byNext] = []string{kind + messages + c.nameOfStep(p.Step+1)}
+		all[byContext] = []string{neighbours + messages + c.nameOfStep(p.Step+1)}
+		losses = losses[:min(len(losses), 1)] // a later power loss is the harshest
+	}
+	for _, loss := range losses {
+		all[byNeighbours] = append(all[byNeighbours], fmt.Sprint(kind, loss))
 	}
 	return all
 }
@@ -66,10 +73,10 @@ func (c *caseRunner) classesInRecovery(first *run, second *adapter.Fault) classe
 	call := fmt.Sprint(what, callText(calls, second.Call), c.hasMessages(step-1))
 	firstFault := fmt.Sprintln(stepName(c.Steps[step]), first.plan.Fault.name, first.assumesTear)
 	return classes{
-		byCall:       call,
-		byNeighbours: neighbours,
-		byNext:       call + firstFault,
-		byContext:    fmt.Sprint(neighbours, firstFault, c.hasMessages(step-1), c.hasMessages(step)),
+		byCall:       {call},
+		byNeighbours: {neighbours},
+		byNext:       {call + firstFault},
+		byContext:    {fmt.Sprint(neighbours, firstFault, c.hasMessages(step-1), c.hasMessages(step))},
 	}
 }
 
@@ -131,18 +138,24 @@ type coveredClasses [levels]map[string]bool
 
 func newCoveredClasses() (covered coveredClasses) {
 	for level := range covered {
-		covered[level] = map[string]bool{"": true}
+		covered[level] = map[string]bool{}
 	}
 	return covered
 }
 
-// choose reports whether a target is the first of its class at a level. If so, it covers all its classes.
+// choose reports whether a target is the first of one of its classes at a level. If so, it covers all its classes.
 func (covered coveredClasses) choose(t target, level int) bool {
-	if covered[level][t.classes[level]] {
+	if containsAll(covered[level], t.classes[level]) {
 		return false
 	}
-	for l, class := range t.classes {
-		covered[l][class] = true
+	for l, classes := range t.classes {
+		for _, class := range classes {
+			covered[l][class] = true
+		}
 	}
 	return true
+}
+
+func containsAll(covered map[string]bool, classes []string) bool {
+	return !slices.ContainsFunc(classes, func(class string) bool { return !covered[class] })
 }

@@ -78,6 +78,8 @@ type Plan struct {
 	Detour Detour
 	// surveys ends the run at its fault. See survey.
 	surveys bool
+	// listsLosses makes a run without a fault list what a power loss could drop at each call. See requestLosses.
+	listsLosses bool
 	// Reboots drops the data of a failed fsync from the page cache when the replica restarts.
 	Reboots bool
 	// withholds selects the journal that a recovery gets, by its index in Injector.Withholdings.

@@ -2,12 +2,12 @@ package play
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/driver/fill"
-	"purgelab/traces/vectors/driver/inject"
 )
 
 // This file chooses the few cases that also run on a filling, and their faults.
@@ -134,11 +134,16 @@ func (c *caseRunner) repeatsUnfilled(t target) bool {
 	if c.unfilledClasses == nil || c.variant.segments != nil && removes {
 		return false
 	}
-	return t.plan.Long != "" || c.unfilledClasses[t.classes[byNeighbours]]
+	return t.plan.Long != "" || containsAll(c.unfilledClasses, t.classes[byNeighbours])
 }
 
-// makesSameCalls reports whether a step has made the given calls, apart from the numbers of its files.
-func (c *caseRunner) makesSameCalls(step int, calls []inject.CallID) bool {
-	own := c.controls[c.controlKey(Plan{Fault: ProcessCrash})]
-	return own != nil && !own.failedBy(step) && len(own.stepCalls[step]) == len(calls) && callSet(own.stepCalls[step]) == callSet(calls)
+// makesSameCalls reports whether a step has made the calls of another run, apart from the numbers of its files, and whether
+// a power loss can do the same at each.
+func (c *caseRunner) makesSameCalls(step int, other *run) bool {
+	own, calls := c.controls[c.controlKey(Plan{Fault: ProcessCrash})], other.stepCalls[step]
+	if own == nil || own.failedBy(step) {
+		return false
+	}
+	sameCalls := len(own.stepCalls[step]) == len(calls) && callSet(own.stepCalls[step]) == callSet(calls)
+	return sameCalls && maps.EqualFunc(own.stepLosses[step], other.stepLosses[step], slices.Equal)
 }

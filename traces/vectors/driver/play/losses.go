@@ -8,6 +8,36 @@ import (
 // This file goes through the disks that a crash at one call can leave. In a log with concurrent calls, the unsynced
 // changes at that call differ from run to run, and so do the number and the order of those disks.
 
+// requestLosses identifies the power losses that the runs at each call of a request would try, the harshest first. Its keys
+// are the numbers of the calls, and AfterReply.
+//
+// They differ between calls that look alike. A write can be torn only if it crosses a sector, or holds a message, and a
+// change of an earlier step may still be unsynced.
+type requestLosses map[int][]inject.LossID
+
+// lossesIn lists those of a request that has copied its disks.
+func (c *caseRunner) lossesIn(seen inject.Observation) requestLosses {
+	losses := requestLosses{inject.AfterReply: c.lossesOf(seen.After, false)}
+	for call, disk := range seen.Before {
+		losses[call] = c.lossesOf(disk, seen.Calls[call].Kind == powerfs.Write)
+	}
+	return losses
+}
+
+// lossesOf identifies the power losses of a disk. See lossSearch for atWrite.
+func (c *caseRunner) lossesOf(disk *powerfs.Snapshot, atWrite bool) (ids []inject.LossID) {
+	all, latest, counter := disk.Losses(c.variant.posix, c.messages), 0, inject.LossCounter{}
+	for _, loss := range all {
+		latest = max(latest, latestLost(loss))
+	}
+	for i, loss := range all {
+		if i == 0 || !atWrite || !tornBefore(loss, latest) {
+			ids = append(ids, counter.Next(loss))
+		}
+	}
+	return ids
+}
+
 // maxRunsPerLoss bounds the runs at one call, relative to the number of its disks. Only a log whose lost changes seldom
 // recur reaches it, such as one that gives its files random names.
 const maxRunsPerLoss = 3

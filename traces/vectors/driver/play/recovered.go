@@ -133,20 +133,31 @@ func (c *caseRunner) statesAfter(p Plan) []crashState {
 	if frozen.afterPowerLoss == nil {
 		all, latest := frozen.disk.PowerLosses(c.variant.posix, c.messages), 0
 		for _, after := range all {
-			for _, lost := range after.Loss.Lost {
-				latest = max(latest, lost.Number)
-			}
+			latest = max(latest, latestLost(after.Loss))
 		}
 		for i, id := range inject.LossIDs(all) {
 			after := all[i]
-			torn := lastTorn(after.Loss)
 			frozen.afterPowerLoss = append(frozen.afterPowerLoss, crashState{
 				id: id, candidate: after.Candidate, digest: after.Disk.Digest(), acknowledged: frozen.acknowledged,
-				tornAtPage: tornAtPage(after.Loss), tornEarlier: i > 0 && 0 < torn && torn < latest,
+				tornAtPage: tornAtPage(after.Loss), tornEarlier: i > 0 && tornBefore(after.Loss, latest),
 			})
 		}
 	}
 	return frozen.afterPowerLoss
+}
+
+// latestLost returns the number of the latest change that a power loss has not kept whole, or 0.
+func latestLost(loss *powerfs.Loss) int {
+	if len(loss.Lost) == 0 {
+		return 0
+	}
+	return loss.Lost[len(loss.Lost)-1].Number
+}
+
+// tornBefore reports whether the last write that a power loss has torn precedes the change with the given number.
+func tornBefore(loss *powerfs.Loss, change int) bool {
+	torn := lastTorn(loss)
+	return 0 < torn && torn < change
 }
 
 // lastTorn returns the number of the last write that a power loss has torn, or 0.

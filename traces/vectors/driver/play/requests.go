@@ -13,9 +13,9 @@ import (
 
 func (r *run) create(replica int) error {
 	request := adapter.Request{Do: adapter.Create, Replica: replica, Suite: r.Suite}
-	reply, seen, err := r.log.Ask(r.ctx, request, inject.Aim{})
+	reply, seen, err := r.log.Ask(r.ctx, request, r.aimOf(request))
 	if replica == client.Subject {
-		r.stepCalls[r.step] = seen.Calls
+		r.noteCalls(seen)
 	}
 	if err == nil && reply.Result != adapter.OK {
 		err = &client.ProtocolError{Request: adapter.Create, Cause: "expected the result ok, found " + client.ResultText(reply)}
@@ -74,8 +74,9 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 
 // aimOf says at which call a request's fault falls, and what a crash leaves.
 func (r *run) aimOf(request adapter.Request) (at inject.Aim) {
+	at.Surveys = r.plan.listsLosses && request.Replica == client.Subject && r.takes(r.step, PowerLoss)
 	if request.Fault != nil {
-		at.Call = r.plan.targets[min(len(r.calls), 1)]
+		at.Call, at.Surveys = r.plan.targets[min(len(r.calls), 1)], r.plan.surveys
 	}
 	if request.Do != adapter.Crash {
 		return at
@@ -113,9 +114,7 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen inject.
 	r.noteFiles(request, seen)
 	r.startRose = r.startRose || seen.RaisedStart
 	r.overdrawn = r.overdrawn || seen.Overdrawn
-	if len(seen.Calls) > len(r.stepCalls[r.step]) {
-		r.stepCalls[r.step], r.stepSizes[r.step] = seen.Calls, seen.Sizes
-	}
+	r.noteCalls(seen)
 	if seen.Acknowledged && len(r.calls) == 1 && request.Do != adapter.Recover && request.Do != adapter.Create {
 		r.acknowledged = true
 		if request.Fault.Kind == adapter.ErrorAtCall && r.declared.Has(adapter.PowerLoss) {
@@ -134,6 +133,17 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen inject.
 	if seen.Frozen != nil && len(r.calls) == 1 && r.frozen != nil {
 		r.noteFrozen(seen.Frozen)
 		r.noteSurvey(seen.Before)
+	}
+}
+
+// noteCalls keeps the calls of the request that has made the most in the current step.
+func (r *run) noteCalls(seen inject.Observation) {
+	most := len(seen.Calls) > len(r.stepCalls[r.step])
+	if most {
+		r.stepCalls[r.step], r.stepSizes[r.step] = seen.Calls, seen.Sizes
+	}
+	if seen.After != nil && (most || r.stepLosses[r.step] == nil) {
+		r.stepLosses[r.step] = r.lossesIn(seen)
 	}
 }
 

@@ -74,10 +74,11 @@ type run struct {
 	// Only the driver's disk tells these.
 	stepCalls      [][]inject.CallID // the most calls of a request in each step
 	stepSizes      map[int][]int     // the bytes that each of them has written
-	restartCalls   []inject.CallID   // the calls of the recovery from the fault
-	readCache      bool              // a recovery could read data that was in the page cache only
-	recoveryUndone bool              // a power loss in a recovery has dropped some of its changes
-	assumesTear    bool              // a power loss has torn a write where ext4 does that only under an assumption
+	stepLosses     map[int]requestLosses
+	restartCalls   []inject.CallID // the calls of the recovery from the fault
+	readCache      bool            // a recovery could read data that was in the page cache only
+	recoveryUndone bool            // a power loss in a recovery has dropped some of its changes
+	assumesTear    bool            // a power loss has torn a write where ext4 does that only under an assumption
 	transcript     []inject.SentRequest
 	lastCrash      powerfs.Aftermath // what the latest crash has left
 	// gone holds the paths that the latest removal and its checkpoints have unlinked. It is nil before one.
@@ -88,9 +89,9 @@ type run struct {
 func (c *caseRunner) run(ctx context.Context, p Plan, explained []Finding) (*run, error) {
 	c.runs++
 	r := &run{caseRunner: c, ctx: ctx, plan: p, explained: explained, journal: []adapter.Op{}, stepCalls: make([][]inject.CallID, len(c.Steps))}
-	r.stepSizes = map[int][]int{}
+	r.stepSizes, r.stepLosses = map[int][]int{}, map[int]requestLosses{}
 	r.log = c.variant.wrap(c.injector)
-	setup := inject.Setup{Padding: p.Padding(), Surveys: p.surveys, Repair: p.Repair}
+	setup := inject.Setup{Padding: p.Padding(), Repair: p.Repair}
 	r.studies = !p.Armed && p.Step == 0 && p.Fault == ProcessCrash
 	setup.Studies = r.studies
 	r.log.Begin(setup)

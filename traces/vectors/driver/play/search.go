@@ -120,7 +120,10 @@ func (c *caseRunner) control(ctx context.Context, p Plan) (*run, error) {
 	if r := c.controls[key]; r != nil {
 		return r, nil
 	}
-	r, err := c.run(ctx, c.earliestPlan(p), nil)
+	earliest := c.earliestPlan(p)
+	earliest.listsLosses = p.listsLosses
+	r, err := c.run(ctx, earliest, nil)
+	r.plan.listsLosses = false // a run that repeats a failure needs no list
 	c.record(r, c.faultless)
 	r.story, r.transcript, r.lastCrash = nil, nil, powerfs.Aftermath{} // each case keeps its controls until the last round
 	c.controls[key], c.faultless = r, append(c.faultless, r.findings...)

@@ -55,13 +55,13 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 	}
 	c.controls, c.begun, c.plannedConcurrent = map[string]*run{}, true, c.injector.Concurrent()
 	c.freeDisks()
-	crashes, err := c.control(ctx, Plan{Fault: ProcessCrash})
+	crashes, err := c.leadingRun(ctx, Plan{Fault: ProcessCrash})
 	if err != nil {
 		return err
 	}
 	all := []target{{plan: Plan{Fault: PowerLoss}, classes: c.classesOfCase()}}
 	for step := range c.Steps {
-		if step == 0 && c.variant.filled() || c.unfilled != nil && c.unfilled.makesSameCalls(step, crashes.stepCalls[step]) {
+		if step == 0 && c.variant.filled() || c.unfilled != nil && c.unfilled.makesSameCalls(step, crashes) {
 			continue
 		}
 		targets, err := c.targetsOf(ctx, step)
@@ -90,8 +90,7 @@ func (c *caseRunner) targetsOf(ctx context.Context, step int) (targets []target,
 		if err != nil {
 			return nil, err
 		}
-		calls := leading.stepCalls[step]
-		places := c.places(c.Steps[step], f, calls)
+		places := c.places(c.Steps[step], f, leading.stepCalls[step])
 		if leading.failedBy(step) {
 			c.blocked[blockedFault{step, f}] = true
 			continue
@@ -99,7 +98,7 @@ func (c *caseRunner) targetsOf(ctx context.Context, step int) (targets []target,
 		if len(places) == 0 && step > 0 { // its control still has crashes that no other run has
 			targets = append(targets, target{plan: p})
 		}
-		targets = append(targets, c.targetsAt(p, places, calls)...)
+		targets = append(targets, c.targetsAt(p, places, leading)...)
 	}
 	return targets, nil
 }
@@ -116,14 +115,16 @@ func (c *caseRunner) leadingRun(ctx context.Context, p Plan) (*run, error) {
 	if !p.Fault.Power || c.Steps[p.Step].Action != vectors.Recover {
 		p.Fault = ProcessCrash
 	}
+	p.listsLosses = c.declared.Has(adapter.PowerLoss)
 	return c.control(ctx, p)
 }
 
 // targetsAt returns a target for each place of a plan's step.
-func (c *caseRunner) targetsAt(p Plan, places []inject.Place, calls []inject.CallID) (targets []target) {
+func (c *caseRunner) targetsAt(p Plan, places []inject.Place, leading *run) (targets []target) {
 	p.Armed = true
+	calls := leading.stepCalls[p.Step]
 	if p.Fault == journalLoss {
-		return []target{{plan: p, classes: c.classesAt(p, inject.EveryCall, nil)}}
+		return []target{{plan: p, classes: c.classesAt(p, inject.EveryCall, nil, nil)}}
 	}
 	for _, at := range places {
 		p.Call, p.Long, p.targets[0] = at.Call, "", callAt(calls, at.Call)
@@ -131,7 +132,7 @@ func (c *caseRunner) targetsAt(p Plan, places []inject.Place, calls []inject.Cal
 			messages := c.Steps[p.Step].Ops[0].Messages
 			p.Long = messages[len(messages)-1]
 		}
-		t := target{plan: p, classes: c.classesAt(p, at.Call, calls)}
+		t := target{plan: p, classes: c.classesAt(p, at.Call, calls, leading.stepLosses[p.Step][at.Call])}
 		if c.repeatsUnfilled(t) {
 			continue
 		}
