@@ -1,9 +1,12 @@
 package logtest
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -53,6 +56,57 @@ func (l carefulLog) DeleteBefore(offset int64) error {
 	if err := fsync(l.dir); err != nil {
 		return err
 	}
+	return l.savedLog.DeleteBefore(offset)
+}
+
+// hopefulLog serves an append that has failed, and refuses all later writes.
+type hopefulLog struct {
+	*savedLog
+	failed error
+}
+
+func (l *hopefulLog) Append(messages [][]byte) (first int64, err error) {
+	if err := cmp.Or(l.failed, l.broken); err != nil {
+		return 0, err
+	}
+	first, l.failed = l.savedLog.Append(messages)
+	l.broken = nil
+	return first, l.failed
+}
+
+func (l *hopefulLog) DeleteBefore(offset int64) error {
+	if l.failed != nil {
+		return l.failed
+	}
+	return l.savedLog.DeleteBefore(offset)
+}
+
+// stampedLog overwrites two bytes around the end of a sector before each deletion. If they differ at a start, it forgets its messages.
+type stampedLog struct{ *savedLog }
+
+const sector = 512
+
+func withStamp(l *savedLog) stampedLog {
+	text, _ := os.ReadFile(filepath.Join(l.dir, "stamp")) // it may not exist
+	if len(text) > sector && text[sector-1] != text[sector] {
+		l.Messages = nil
+	}
+	return stampedLog{l}
+}
+
+func (l stampedLog) DeleteBefore(offset int64) error {
+	f, err := os.OpenFile(filepath.Join(l.dir, "stamp"), os.O_WRONLY|os.O_CREATE, 0o644)
+	if err == nil {
+		// The first write gives the file its length, so that the second one overwrites.
+		for _, stamp := range []string{"aa", "bb"} {
+			if err == nil {
+				_, err = f.WriteAt([]byte(stamp), sector-1)
+				err = errors.Join(err, f.Sync())
+			}
+		}
+		err = errors.Join(err, f.Close())
+	}
+	l.broken = cmp.Or(l.broken, err)
 	return l.savedLog.DeleteBefore(offset)
 }
 
@@ -130,6 +184,27 @@ func TestAWaiverAcceptsOnlyItsGuarantee(t *testing.T) {
 	requireText(t, text, "as a known failure: atomic-removal; crash in delete-records")
 	text = outcome(t, "lazy", Config{NoFsync: true, Waive: []string{durableRemoval}}, verdict.Pass, openSaved(savesLazily))
 	requireText(t, text, " violations of durable-removal")
+}
+
+func TestAWaiverOfPowerLossesAcceptsOnlyItsGuarantee(t *testing.T) {
+	suite.Nightly(t)
+	needsFUSE(t)
+	for _, c := range []struct {
+		guarantee string
+		open      func(*testing.T, string) Log
+	}{
+		{durableReads, wrapped("", func(l *savedLog) *hopefulLog { return &hopefulLog{savedLog: l} })},
+		{tornWrites, wrapped("", withStamp)},
+	} {
+		text := outcome(t, c.guarantee, Config{Waive: []string{c.guarantee}}, verdict.Pass, c.open)
+		requireText(t, text, " violations of "+c.guarantee)
+		others := slices.DeleteFunc(slices.Clone(waivable), func(g string) bool { return g == c.guarantee })
+		text = outcome(t, "all-but-"+c.guarantee, Config{Waive: others}, verdict.Fail, c.open)
+		requireText(t, text, "as a known failure: "+c.guarantee+"; ")
+	}
+	// An acknowledged append that a plain power loss drops needs neither.
+	forgetful := wrapped(skipsDirectoryFsync, func(l *savedLog) forgetfulLog { return forgetfulLog{l} })
+	requireText(t, outcome(t, "lost", Config{Waive: waivable}, verdict.Fail, forgetful), "as a known failure: durable-appends; ")
 }
 
 func TestPowerLossesAreThoseOfExt4(t *testing.T) {
