@@ -95,10 +95,11 @@ type project struct {
 
 var projects = []project{
 	{"records.py", "zero-tail", []string{"002", "010"}, []string{"acks-before-fsync", "acks-failed-fsync", "short-header", "trusts-cache"}},
-	{"segments.py", "60 unsynced-roll", []string{"001", "030"}, []string{"ignores-fsync", "splits-batch", "strict-tail"}},
+	{"segments.py", "60 unsynced-roll", []string{"001", "030"}, []string{"ignores-fsync", "splits-batch", "strict-tail", "keeps-torn-tail"}},
 	{"segments.py", "200 frees ends-at-gap frees-newest-first", nil, []string{"ignores-unlink-error", "frees-too-much", "keeps-last-two"}},
 	{"records.py", "short-header", []string{"001"}, []string{"stale-marker", "counts-records"}},
 	{"records.py", "acks-before-fsync", []string{"002", "010"}, []string{"acks-failed-op", "zero-tail"}},
+	{"segments.py", "200 frees frees-last-message", nil, []string{"frees-too-much"}},
 	{"segments.py", "30 splits-batch", []string{"001", "010"}, []string{"unsynced-roll", "trips-over-empty-file"}},
 }
 
@@ -106,6 +107,8 @@ var projects = []project{
 var plantedEdits = map[string]change{
 	// Like unsynced-roll, it loses acknowledged appends in a power loss, but more than the latest one.
 	"ignores-fsync": edit(`if "kills-only" not in ON:`, `if os.fstat(self.fd).st_size == 0:`),
+	// It too loses acknowledged appends after a power loss in an append, but those that follow the recovery.
+	"keeps-torn-tail": edit("os.ftruncate(self.fd, intact)", "pass"),
 }
 
 func TestJobFailsOnlyForANewBug(t *testing.T) {

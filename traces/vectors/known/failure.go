@@ -4,7 +4,7 @@
 // A line describes a bug by what stays when the log's calls change: the guarantee, the kind of fault, the request in
 // which that falls, and what is lost or returns. It names no call and no file:
 //
-//	durable-removal; power-loss after deleteRecords; a completed removal is undone; only the latest removal; case delete-records-010
+//	durable-removal; power-loss after deleteRecords; a completed removal is undone; only that removal; case delete-records-010
 //
 // failure.go says which failures a line covers, text.go has its syntax, and released.go the lines of earlier releases.
 package known
@@ -42,17 +42,47 @@ func Stronger(a, b Fault) Fault {
 
 // The details that say which messages are lost or return.
 const (
+	// OwnAppend is the batch of the request with the fault, and LaterAppends may include it.
+	OwnAppend      = "only that append"
+	LaterAppends   = "appends from that request on"
 	LatestAppend   = "only the latest append"
 	EarlierAppends = "also earlier appends"
-	BeforeOthers   = "before messages that remain"
+	// These losses spare later messages. The first two begin with the first message that a removal should have kept.
+	OneAtCutoff     = "one message beyond the cutoff"
+	SeveralAtCutoff = "several messages beyond the cutoff"
+	BeforeOthers    = "before messages that remain"
 
+	OwnRemoval      = "only that removal"
+	LaterRemovals   = "removals from that request on"
 	LatestRemoval   = "only the latest removal"
 	EarlierRemovals = "also earlier removals"
+	EmptyMessage    = "an empty message"
 	NeverAppended   = "never appended"
 )
 
-// milder maps a detail to the one that the same bug shows in a shorter log.
-var milder = map[string]string{EarlierAppends: LatestAppend, EarlierRemovals: LatestRemoval}
+// milder maps a detail to those that the same bug shows in a shorter case, or with its fault at another place.
+var milder = map[string][]string{
+	LaterAppends:    {OwnAppend},
+	LatestAppend:    {OwnAppend},
+	EarlierAppends:  {LatestAppend, OwnAppend},
+	SeveralAtCutoff: {OneAtCutoff},
+	BeforeOthers:    {SeveralAtCutoff, OneAtCutoff},
+	LaterRemovals:   {OwnRemoval},
+	LatestRemoval:   {OwnRemoval},
+	EarlierRemovals: {LatestRemoval, OwnRemoval},
+	NeverAppended:   {EmptyMessage},
+}
+
+// AsOwn returns the detail that a harm has if its fault directly follows the latest request.
+func AsOwn(detail string) string {
+	switch detail {
+	case LatestAppend:
+		return OwnAppend
+	case LatestRemoval:
+		return OwnRemoval
+	}
+	return detail
+}
 
 // Failure describes a failure without its calls.
 type Failure struct {
@@ -83,7 +113,7 @@ func (line Failure) hasSymptomOf(f Failure) bool {
 func (line Failure) hasFaultsOf(f Failure) bool { return line.faultText() == f.faultText() }
 
 func (line Failure) coversDetail(detail string) bool {
-	return detail == "" || detail == line.Detail || detail == milder[line.Detail]
+	return detail == "" || detail == line.Detail || slices.Contains(milder[line.Detail], detail)
 }
 
 func (line Failure) coversFaults(f Failure) bool {

@@ -68,9 +68,19 @@ func TestLineCoversOnlyItsOwnHarm(t *testing.T) {
 		return Failure{Guarantee: "messages", Symptom: "a message is lost", Detail: detail, Fault: Crash}
 	}
 	covers := func(listed, found Failure) bool { return List{Lines: []Line{{Failure: listed}}}.Covers(found) }
-	require.True(t, covers(lost(EarlierAppends), lost(LatestAppend)))
-	require.False(t, covers(lost(LatestAppend), lost(EarlierAppends)))
+	for _, worsening := range [][]string{
+		{OwnAppend, LatestAppend, EarlierAppends}, {OwnAppend, LaterAppends}, {OneAtCutoff, SeveralAtCutoff, BeforeOthers},
+		{OwnRemoval, LatestRemoval, EarlierRemovals}, {OwnRemoval, LaterRemovals}, {EmptyMessage, NeverAppended},
+	} {
+		for i, listed := range worsening {
+			for k, found := range worsening {
+				require.Equal(t, k <= i, covers(lost(listed), lost(found)), "listed: %s; found: %s", listed, found)
+			}
+		}
+	}
 	require.False(t, covers(lost(EarlierAppends), lost(BeforeOthers)))
+	require.False(t, covers(lost(EarlierAppends), lost(LaterAppends)))
+	require.False(t, covers(lost(EarlierRemovals), lost(LaterRemovals)))
 	other := lost(LatestAppend)
 	other.Guarantee = "durable-appends"
 	require.False(t, covers(lost(LatestAppend), other))

@@ -35,6 +35,7 @@ func (r *run) noteFailed(request adapter.Request, reply adapter.Reply) {
 	r.note(vectors.Opens, fmt.Sprintf("the request %s fails", request.Do), "ok", client.ResultText(reply))
 	if noted < len(r.findings) {
 		r.findings[noted].detail = errorDetail(r.findings[noted])
+		r.findings[noted].unwrapped = unwrappedDetails(r.findings[noted])
 	}
 }
 
@@ -51,6 +52,7 @@ func (r *run) checkReply(op adapter.Op, want vectors.Reply, got adapter.Reply) e
 	switch {
 	case got.Result != adapter.Result(want.Result):
 		r.note(vectors.Replies, "a deletion gets the wrong result", want.Result, client.ResultText(got))
+		r.noteDetail(fmt.Sprintf("%s in place of %s", got.Result, want.Result))
 	case got.Result != adapter.OK:
 		r.checkNoWatermark(got)
 	case got.Start == nil:
@@ -60,6 +62,7 @@ func (r *run) checkReply(op adapter.Op, want vectors.Reply, got adapter.Reply) e
 			return err
 		} else if !short {
 			r.note(vectors.Replies, "a deletion gets the wrong watermark", fmt.Sprint("start ", want.Start), fmt.Sprint("start ", *got.Start))
+			r.noteDetail(watermarkDetail(int(want.Start), *got.Start))
 			return nil
 		}
 	}
@@ -218,7 +221,9 @@ func (r *run) checkReads(replica int, v judge.View) error {
 		default:
 			found = judge.MessagesText(reply.Messages)
 		}
-		return r.stop(vectors.Messages, "a read disagrees with the view", fmt.Sprintf("from offset %d: %s", from, judge.MessagesText(want)), found)
+		r.note(vectors.Messages, "a read disagrees with the view", fmt.Sprintf("from offset %d: %s", from, judge.MessagesText(want)), found)
+		r.noteDetail(readDetail(reply, want))
+		return errViolated
 	}
 	return nil
 }

@@ -2,9 +2,7 @@ package play
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strings"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -13,26 +11,43 @@ import (
 	"purgelab/traces/vectors/known"
 )
 
-// This file describes a failure by what stays when the log's calls change.
+// This file describes a failure by what stays when the log's calls change. detail.go says what is lost or returns.
 
 // entriesOf returns the failure's own description, and then those of the bugs that would cause it too. A log that loses a
 // message without a torn write also loses it with one. The failure must still have its Story.
 func entriesOf(f Failure) (entries []known.Failure) {
 	entry := faultsOf(f)
-	entry.Detail = f.Finding.detail
+	details := append([]string{f.Finding.detail}, f.Finding.unwrapped...)
 	// A view that gives up several guarantees counts under each, so that two known bugs together are known too.
 	symptom := cmp.Or(judge.Symptoms[f.Finding.Guarantee], f.Finding.Symptom)
 	for _, g := range slices.Compact([]vectors.Guarantee{f.Guarantee, f.Finding.Guarantee}) {
 		for _, symptom := range f.Finding.withReopening(symptom) {
-			entry.Guarantee, entry.Symptom = string(g), symptom
-			entries = append(entries, entry)
+			for _, detail := range details {
+				entry.Guarantee, entry.Symptom, entry.Detail = string(g), symptom, detail
+				entries = append(entries, entry)
+			}
 		}
 	}
 	for _, harm := range f.Finding.sameHarm() {
 		entry.Guarantee, entry.Symptom, entry.Detail = harm.Guarantee, harm.Symptom, harm.Detail
 		entries = append(entries, entry)
 	}
-	return entries
+	return append(entries, f.Finding.withoutFault(entries)...)
+}
+
+// withoutFault describes a finding that harms only requests from its fault on as the result of the later restart alone. A
+// log that loses its latest append in each power loss also does that after another fault.
+func (f Finding) withoutFault(entries []known.Failure) (more []known.Failure) {
+	for _, entry := range entries {
+		if f.later == (laterHarm{}) || entry.Then == known.NoFault {
+			continue
+		}
+		between := known.Failure{Guarantee: entry.Guarantee, Symptom: entry.Symptom, Detail: f.later.detail, Fault: entry.Then}
+		afterReply := between
+		afterReply.Request, afterReply.Acknowledged, afterReply.Detail = f.later.request, true, known.AsOwn(f.later.detail)
+		more = append(more, between, afterReply)
+	}
+	return more
 }
 
 // sameHarm returns the other names that the finding's harm gets in other cases, without their faults.
@@ -129,107 +144,4 @@ func strongest(restarts []known.Fault) (most known.Fault) {
 		most = known.Stronger(most, restart)
 	}
 	return most
-}
-
-// maxErrorWords bounds the words of a log's error in a list.
-const maxErrorWords = 16
-
-var (
-	fileName = regexp.MustCompile(`\S*\.\w\S*`)
-	omitted  = regexp.MustCompile(`\*\S*( \*\S*)*`)
-)
-
-// errorDetail returns the log's error without the names of files, which a harmless change may replace.
-func errorDetail(f Finding) string {
-	words := strings.Fields(fileName.ReplaceAllLiteralString(f.ErrorPattern(), "*"))
-	words = strings.Fields(omitted.ReplaceAllLiteralString(strings.Join(words, " "), "*"))
-	return strings.Join(words[:min(len(words), maxErrorWords)], " ")
-}
-
-// noteDetails says which messages the findings of the latest view have lost, or have brought back.
-func (r *run) noteDetails(t judge.Table, v judge.View) {
-	for i, f := range r.findings {
-		switch {
-		case f.exchanges != len(r.story), slices.Contains(r.options.Waive, f.Guarantee):
-		case f.Guarantee == vectors.DurableAppends, f.Symptom == judge.MessageLost, f.Symptom == judge.NoAllowedState:
-			r.findings[i].detail = r.lossDetail(t.Lacking(v), v)
-		case f.Guarantee == vectors.DurableRemoval, f.Symptom == judge.MessageForbidden:
-			r.findings[i].detail = r.returnDetail(t, v)
-		}
-	}
-}
-
-// An origin places a message in its case.
-type origin struct {
-	position int // among all messages
-	batch    int // the position of the first message of its append
-	// step has appended it, and removal has removed it, unless that is 0.
-	step, removal int
-}
-
-// origins returns those of the messages up to the current step.
-func (r *run) origins() map[string]origin {
-	origins := map[string]origin{}
-	var present []string
-	for step, s := range r.Steps[:r.step+1] {
-		for _, o := range s.Ops {
-			first := len(origins)
-			for _, m := range o.Messages {
-				if step == 0 { // many appends have filled the log
-					first = len(origins)
-				}
-				origins[m] = origin{position: len(origins), batch: first, step: step}
-			}
-			present = append(present, o.Messages...)
-		}
-		if s.Action == vectors.Crash || s.Action == vectors.Recover { // the replica may lack committed ops
-			continue
-		}
-		kept := s.Outcomes[0].Messages
-		for _, m := range judge.Without(present, kept) {
-			o := origins[m]
-			o.removal = step
-			origins[m] = o
-		}
-		present = slices.Clone(kept)
-	}
-	return origins
-}
-
-func (r *run) lossDetail(lost []string, v judge.View) string {
-	if len(lost) == 0 {
-		return ""
-	}
-	origins := r.origins()
-	first, last := origins[lost[0]], origins[lost[len(lost)-1]]
-	switch {
-	case first.batch == last.batch && r.plan.Armed && first.step == r.plan.Step: // it was the latest at the time of the fault
-		return known.LatestAppend
-	case slices.ContainsFunc(v.Messages, func(m string) bool { return origins[m].position > first.position }):
-		return known.BeforeOthers
-	case first.batch == last.batch:
-		return known.LatestAppend
-	}
-	return known.EarlierAppends
-}
-
-func (r *run) returnDetail(t judge.Table, v judge.View) (detail string) {
-	origins, permitted, latest := r.origins(), t.Permitted(), 0
-	for m, o := range origins {
-		if !permitted[m] {
-			latest = max(latest, o.removal)
-		}
-	}
-	for _, m := range v.Messages {
-		switch o, appended := origins[m]; {
-		case permitted[m]:
-		case !appended:
-			return known.NeverAppended
-		case o.removal < latest:
-			detail = known.EarlierRemovals
-		default:
-			detail = cmp.Or(detail, known.LatestRemoval)
-		}
-	}
-	return detail
 }

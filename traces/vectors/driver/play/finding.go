@@ -28,6 +28,10 @@ type Finding struct {
 	needs []vectors.Guarantee
 	// detail tells two bugs with the same symptom apart in a list of known failures. It may be empty.
 	detail string
+	// unwrapped holds further details that cover the finding. See unwrappedDetails.
+	unwrapped []string
+	// later is set if the harm spares all that precedes the request with the fault.
+	later laterHarm
 	// losesAppend is set if the finding also violates DurableAppends, although it counts under another guarantee.
 	losesAppend bool
 }

@@ -39,7 +39,11 @@ func (c *caseRunner) lookUpKnown(ctx context.Context, f Failure) listing {
 		return l
 	}
 	for _, entry := range l.alike {
-		l.Similar = append(l.Similar, list.WithSymptomOf(entry)...)
+		for _, line := range list.WithSymptomOf(entry) {
+			if !slices.Contains(l.Similar, line) {
+				l.Similar = append(l.Similar, line)
+			}
+		}
 	}
 	if len(l.Similar) == 0 || l.Entry.Fault != known.IOError {
 		return l

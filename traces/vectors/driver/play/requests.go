@@ -59,7 +59,9 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 	case r.stopsLate(request, reply, exited):
 		return reply, r.endAfterLateStop()
 	case exited:
-		return reply, r.stop(vectors.Opens, "the adapter exits", "a reply", exit.Error())
+		r.note(vectors.Opens, "the adapter exits", "a reply", exit.Error())
+		r.noteDetail(exitDetail(request))
+		return reply, errViolated
 	case err != nil:
 		return reply, err
 	case !knownResult(reply.Result):
