@@ -43,12 +43,20 @@ func (counts LossCounter) Next(loss *powerfs.Loss) LossID {
 }
 
 func changesOf(loss *powerfs.Loss) string {
-	var lost []string
+	return strings.Join(LostChanges(loss), "") + loss.Assumption
+}
+
+// LostChanges describes the kinds of change that a power loss has not kept whole, without their order and their repeats.
+func LostChanges(loss *powerfs.Loss) (lost []string) {
 	for _, change := range loss.Lost {
-		lost = append(lost, fmt.Sprintln(change.Fate, change.Kind, FilePattern(change.Path)))
+		assumption := ""
+		if change.Fate == powerfs.Torn {
+			assumption = loss.Assumption
+		}
+		lost = append(lost, fmt.Sprintln(change.Fate, change.Kind, FilePattern(change.Path), assumption))
 	}
 	slices.Sort(lost)
-	return strings.Join(slices.Compact(lost), "") + loss.Assumption
+	return slices.Compact(lost)
 }
 
 // Among returns the chosen disk. If none has its identity, as when a step has been left out, its index selects one.

@@ -40,7 +40,7 @@ func (c *caseRunner) classesOfCase() (all classes) {
 }
 
 // classesAt returns the classes of a fault at one of the calls of its step, where a power loss can cause the given losses.
-func (c *caseRunner) classesAt(p Plan, call int, calls []inject.CallID, losses []inject.LossID) (all classes) {
+func (c *caseRunner) classesAt(p Plan, call int, calls []inject.CallID, losses []possibleLoss) (all classes) {
 	s := c.Steps[p.Step]
 	what := fmt.Sprintln(stepName(s), p.Fault.name, p.Long != "")
 	messages := fmt.Sprintln(c.hasMessages(p.Step-1), c.hasMessages(p.Step))
@@ -59,10 +59,23 @@ func (c *caseRunner) classesAt(p Plan, call int, calls []inject.CallID, losses [
 		all[byContext] = []string{neighbours + messages + c.nameOfStep(p.Step+1)}
 		losses = losses[:min(len(losses), 1)] // a later power loss is the harshest
 	}
-	for _, loss := range losses {
-		all[byNeighbours] = append(all[byNeighbours], fmt.Sprint(kind, loss))
-	}
+	all[byNeighbours] = append(all[byNeighbours], c.classesOfLosses(what, kind, losses)...)
 	return all
+}
+
+// classesOfLosses returns a class for each change that the op can lose, and one for each disk that the kind of call can
+// leave. A filling moves writes across sectors and pages, but its runs are costly, so it has only the former.
+func (c *caseRunner) classesOfLosses(op, kindOfCall string, losses []possibleLoss) (all []string) {
+	for _, loss := range losses {
+		for _, change := range loss.changes {
+			all = append(all, op+change)
+		}
+		if !c.variant.filled() {
+			all = append(all, fmt.Sprint(kindOfCall, loss.id))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // classesInRecovery returns the classes of a second fault, in the recovery of a run.

@@ -145,5 +145,5 @@ func (c *caseRunner) makesSameCalls(step int, other *run) bool {
 		return false
 	}
 	sameCalls := len(own.stepCalls[step]) == len(calls) && callSet(own.stepCalls[step]) == callSet(calls)
-	return sameCalls && maps.EqualFunc(own.stepLosses[step], other.stepLosses[step], slices.Equal)
+	return sameCalls && maps.EqualFunc(own.stepLosses[step], other.stepLosses[step], sameLosses)
 }

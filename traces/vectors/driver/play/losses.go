@@ -1,6 +1,8 @@
 package play
 
 import (
+	"slices"
+
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors/driver/inject"
 )
@@ -13,7 +15,17 @@ import (
 //
 // They differ between calls that look alike. A write can be torn only if it crosses a sector, or holds a message, and a
 // change of an earlier step may still be unsynced.
-type requestLosses map[int][]inject.LossID
+type requestLosses map[int][]possibleLoss
+
+// A possibleLoss describes one of the disks that a power loss can leave.
+type possibleLoss struct {
+	id      inject.LossID
+	changes []string // see inject.LostChanges
+}
+
+func sameLosses(a, b []possibleLoss) bool {
+	return slices.EqualFunc(a, b, func(x, y possibleLoss) bool { return x.id == y.id })
+}
 
 // lossesIn lists those of a request that has copied its disks.
 func (c *caseRunner) lossesIn(seen inject.Observation) requestLosses {
@@ -25,17 +37,17 @@ func (c *caseRunner) lossesIn(seen inject.Observation) requestLosses {
 }
 
 // lossesOf identifies the power losses of a disk. See lossSearch for atWrite.
-func (c *caseRunner) lossesOf(disk *powerfs.Snapshot, atWrite bool) (ids []inject.LossID) {
+func (c *caseRunner) lossesOf(disk *powerfs.Snapshot, atWrite bool) (losses []possibleLoss) {
 	all, latest, counter := disk.Losses(c.variant.posix, c.messages), 0, inject.LossCounter{}
 	for _, loss := range all {
 		latest = max(latest, latestLost(loss))
 	}
 	for i, loss := range all {
 		if i == 0 || !atWrite || !tornBefore(loss, latest) {
-			ids = append(ids, counter.Next(loss))
+			losses = append(losses, possibleLoss{counter.Next(loss), inject.LostChanges(loss)})
 		}
 	}
-	return ids
+	return losses
 }
 
 // maxRunsPerLoss bounds the runs at one call, relative to the number of its disks. Only a log whose lost changes seldom
