@@ -186,7 +186,7 @@ func (c *caseRunner) takes(step int, f *Fault) bool {
 	s := c.Steps[step]
 	if s.Action == vectors.Init && f != journalLoss {
 		// Every case begins with the same creation, so a few of them are enough.
-		return c.Steps[1].FaultsPerRun() > 0
+		return len(c.Steps) > 1 && c.Steps[1].FaultsPerRun() > 0
 	}
 	if s.Action == vectors.Install && !c.declared.Has(adapter.Snapshots) {
 		return false
