@@ -22,7 +22,7 @@ import (
 	"purgelab/linearizability/kafkarecord"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict/junit"
-	"purgelab/model/broker/undecided"
+	"purgelab/model/undecided"
 )
 
 type recordCommand struct {

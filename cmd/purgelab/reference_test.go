@@ -57,7 +57,7 @@ func TestReferenceHasEachName(t *testing.T) {
 	for page, names := range map[string][]string{
 		"violations.md": slices.Concat(doctest.Constants(t, broker, "Class"), probeClasses(t), []string{unclassified}),
 		"allowances.md": doctest.Constants(t, broker, "Allowance"),
-		"undecided.md":  doctest.Constants(t, broker+"/undecided", "Name"),
+		"undecided.md":  doctest.Constants(t, "../../model/undecided", "Name"),
 	} {
 		assert.ElementsMatch(t, names, entriesOf(t, page).Names(), page)
 	}

@@ -22,9 +22,9 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // Property is the name of the checked property in reports.

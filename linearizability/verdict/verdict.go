@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"purgelab/model/broker/undecided"
+	"purgelab/model/undecided"
 )
 
 // Verdict is the result of a check: Pass, Fail or Undecided. Use Worst to combine verdicts.

@@ -8,9 +8,9 @@ import (
 	"sort"
 
 	"purgelab/linearizability/internal/lifecycle"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // A linearizable history may never look at what it has written. A recording promises to: its recorder reads everything

@@ -6,9 +6,9 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker/problem"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // A request that fails constrains no linearization, so a broker that stops working stays linearizable. The rules in this

@@ -14,9 +14,9 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // HasCertificates reports whether a pass under this contract can be saved as a certificate, a file

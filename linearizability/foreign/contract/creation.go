@@ -6,8 +6,8 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // A creation that is acknowledged and does nothing leaves only failed requests. An election leaves the same, so they prove

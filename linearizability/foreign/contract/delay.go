@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // An allowance for a delay would excuse anything without a bound: a purged message could return at any time, and a purge

@@ -12,8 +12,8 @@ import (
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // This file adds what package lifecycle has found to the results, and puts it into words.

@@ -9,9 +9,9 @@ import (
 	"purgelab/linearizability/internal/certificate"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // Release 1e0891b8 ignored the replies from a topic's deletion to its next creation, and counted the deletions between

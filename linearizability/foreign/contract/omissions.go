@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // This file applies what a recorder has stated about single topics, and about what it has left out.

@@ -11,9 +11,9 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // A recording lacks the requests of a client that connects to the broker itself. On the wire, such a removal or commit

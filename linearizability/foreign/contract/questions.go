@@ -3,8 +3,8 @@ package contract
 import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // question is something on which a verdict may depend, and which neither the contract nor the history states.

@@ -7,9 +7,9 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // A log that never returns one of its acknowledged messages may have lost them all. The rules for a streak can miss that:

@@ -8,8 +8,8 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
+	"purgelab/model/undecided"
 )
 
 // decide checks h under every reading that the contract and h leave open. It gives only a verdict on which they agree.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/search"
+	"purgelab/model/undecided"
 )
 
 // The linearizability checkers that a caller can select in Options.Checker.

@@ -9,9 +9,9 @@ import (
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 	"purgelab/model/search"
+	"purgelab/model/undecided"
 )
 
 // Decision is the verdict on one partition's history, with the violations that explain a failure or

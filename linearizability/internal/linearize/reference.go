@@ -9,9 +9,9 @@ import (
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 	"purgelab/model/search"
+	"purgelab/model/undecided"
 )
 
 // A history of purgelab's own replicas has two models. Porcupine searches the reference model, and the fast search that of

@@ -8,9 +8,9 @@ import (
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // Blank explains why a partition's replies record too little to reveal any purge violation. It

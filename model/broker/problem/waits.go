@@ -7,8 +7,8 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // The allowances short-polls and prefetch excuse a delay only through empty polls. A poll with some messages makes

@@ -8,10 +8,10 @@ import (
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
+	"purgelab/model/undecided"
 )
 
 // A new incarnation continues from the log of one replica. It is three steps:

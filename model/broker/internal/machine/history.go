@@ -9,9 +9,9 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/operation"
 	"purgelab/model/search"
+	"purgelab/model/undecided"
 )
 
 // History holds the recorded history of one partition, and the rules that the broker is expected

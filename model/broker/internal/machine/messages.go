@@ -9,10 +9,10 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
+	"purgelab/model/undecided"
 )
 
 // Message is what the whole history shows of one appended message.

@@ -8,9 +8,9 @@ import (
 	"purgelab/model/broker"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // The end of a transaction reaches a partition as a marker, some time after the end's call, and often after its reply.

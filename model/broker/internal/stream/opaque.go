@@ -7,9 +7,9 @@ import (
 	"purgelab/model/broker/internal/machine"
 	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/broker/internal/request"
-	"purgelab/model/broker/undecided"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // prepareOpaque preprocesses the history of a broker whose message IDs are ordered but not numeric.
