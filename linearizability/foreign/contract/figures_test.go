@@ -34,7 +34,7 @@ const (
 
 const machineLine = "Measured on %d cores of %s/%s with %s.\n\n"
 
-const figuresHeader = `| history | operations | fast | seconds | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
+const figuresHeader = `| history | operations | fast: verdict | fast: seconds | fast: MiB | porcupine: verdict | porcupine: seconds | porcupine: MiB | porcupine ÷ fast |
 |---|---|---|---|---|---|---|---|---|
 `
 

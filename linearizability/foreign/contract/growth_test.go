@@ -177,7 +177,7 @@ func (g growthCase) measure(b *testing.B, program string, writes int) figure {
 	return f
 }
 
-const growthHeader = `| contract/limit/reader | writes | CPU seconds | MiB | ten times the writes: CPU seconds | MiB | time ratio | memory ratio |
+const growthHeader = `| contract/limit/reader | writes | CPU seconds | MiB | ten times the writes: CPU seconds | ten times the writes: MiB | time ratio | memory ratio |
 |---|---|---|---|---|---|---|---|
 `
 

@@ -97,9 +97,9 @@ func NewFlags(fs *pflag.FlagSet) *Flags {
 	c := host.ServerCompaction
 	fs.IntVar(&f.compactOps, "compact-ops", c.Ops, "compact a journal that holds more ops than this")
 	fs.IntVar(&f.compactMiB, "compact-mib", int(c.Bytes>>20), "compact a journal that is larger than this")
-	fs.IntVar(&f.compactKeep, "compact-keep", -1, "ops that compaction keeps for slow replicas, within half of --compact-mib; -1: a tenth of --compact-ops")
+	fs.IntVar(&f.compactKeep, "compact-keep", -1, "ops that journal compaction keeps for slow replicas, within half of --compact-mib; -1: a tenth of --compact-ops")
 	fs.IntVar(&f.reserveMiB, "reserve-mib", 0, "free disk space at which appends are refused (default: an eighth of the file system, at most 256)")
-	fs.IntVar(&f.fileKiB, "file-kib", 0, "size at which journal and segment files roll; compaction drops whole files (default: 4 and 8 MiB)")
+	fs.IntVar(&f.fileKiB, "file-kib", 0, "size at which journal and segment files roll; journal compaction drops whole files (default: 4 and 8 MiB)")
 	f.timers.define(fs)
 	fs.DurationVar(&f.timeout, "request-timeout", 10*time.Second, "how long an HTTP request waits for its answer; a slow client gets three times as long")
 	fs.IntVar(&f.connections, "max-connections", 1024, "most client connections of each API")

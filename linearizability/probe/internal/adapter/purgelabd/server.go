@@ -121,5 +121,5 @@ func findProgram() (string, error) {
 	if path, err := exec.LookPath("purgelabd"); err == nil {
 		return path, nil
 	}
-	return "", errors.New("purgelabd is neither beside this program nor on PATH: run make build, or pass --server-bin")
+	return "", errors.New("purgelabd is neither beside this program nor on PATH: run make server, or pass --server-bin")
 }
