@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"purgelab/internal/manual"
 )
 
 var (
@@ -22,9 +24,6 @@ var (
 	mention = regexp.MustCompile(`(?:^|[^\w/]|\.\./)(docs/(?:reference/)?[\w-]+\.md)(?:#([\w-]+))?`)
 	// sourcePath matches a code span that names a source file or a directory by its path from the root.
 	sourcePath = regexp.MustCompile("`((?:cmd|impl|linearizability|model|spec|traces)/[\\w./-]+)`")
-
-	heading     = regexp.MustCompile(`^#+ (.*)`)
-	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
 // link is a reference from one line of a file to a file or a directory of the tree.
@@ -128,16 +127,5 @@ func isExample(file string) bool {
 // unreadable file has none.
 func anchors(file string) []string {
 	text, _ := os.ReadFile(file)
-	var out []string
-	inCode := false
-	for line := range strings.Lines(string(text)) {
-		if strings.HasPrefix(line, "```") {
-			inCode = !inCode
-		}
-		if m := heading.FindStringSubmatch(line); m != nil && !inCode {
-			words := punctuation.ReplaceAllString(strings.ToLower(m[1]), "")
-			out = append(out, strings.ReplaceAll(words, " ", "-"))
-		}
-	}
-	return out
+	return manual.Anchors(string(text))
 }

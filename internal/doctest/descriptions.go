@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
+	"io/fs"
 	"path/filepath"
 	"reflect"
 	"strconv"
@@ -39,22 +41,28 @@ func (d *Descriptions) add(quotedName string, c comment) {
 	d.names, d.comments[name] = append(d.names, name), c
 }
 
-// DescribeConstants describes the string constants of a type, by their values. The pattern selects the source files.
+// DescribeConstants describes the exported string constants of a type, as in "Class" or "broker.Class", by their values.
+// The pattern selects the source files.
 func DescribeConstants(t testing.TB, pattern, typeName string) *Descriptions {
 	return describe(t, pattern, func(d *Descriptions, decl *ast.GenDecl, spec ast.Spec) {
 		value, ok := spec.(*ast.ValueSpec)
-		if !ok || decl.Tok != token.CONST {
-			return
-		}
-		if named, ok := value.Type.(*ast.Ident); !ok || named.Name != typeName {
+		if !ok || decl.Tok != token.CONST || !value.Names[0].IsExported() || value.Type == nil || types.ExprString(value.Type) != typeName {
 			return
 		}
 		doc := value.Doc
 		if !decl.Lparen.IsValid() {
 			doc = decl.Doc
 		}
-		d.add(value.Values[0].(*ast.BasicLit).Value, comment{value.Names[0].Name, doc})
+		if text, ok := value.Values[0].(*ast.BasicLit); ok { // otherwise it repeats another constant
+			d.add(text.Value, comment{value.Names[0].Name, doc})
+		}
 	})
+}
+
+// Constants returns the values that DescribeConstants finds. It reads the source, so that a test also finds a constant
+// that no list in the code has.
+func Constants(t testing.TB, pattern, typeName string) []string {
+	return DescribeConstants(t, pattern, typeName).names
 }
 
 // DescribeFields describes the fields of a struct type that have a JSON name. The pattern selects the source files.
@@ -78,9 +86,7 @@ func DescribeFields(t testing.TB, pattern, typeName string) *Descriptions {
 
 func describe(t testing.TB, pattern string, visit func(*Descriptions, *ast.GenDecl, ast.Spec)) *Descriptions {
 	d := &Descriptions{t: t, comments: map[string]comment{}}
-	files, err := filepath.Glob(pattern)
-	require.NoError(t, err)
-	for _, name := range files {
+	for _, name := range sourceFiles(t, pattern) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments|parser.SkipObjectResolution)
 		require.NoError(t, err)
 		for _, decl := range file.Decls {
@@ -93,6 +99,21 @@ func describe(t testing.TB, pattern string, visit func(*Descriptions, *ast.GenDe
 	}
 	require.NotEmpty(t, d.names, "%s has none of the declarations", pattern)
 	return d
+}
+
+// sourceFiles returns the files that match a pattern. A directory stands for the Go files below it, without the tests.
+func sourceFiles(t testing.TB, pattern string) (files []string) {
+	matches, err := filepath.Glob(pattern)
+	require.NoError(t, err)
+	for _, match := range matches {
+		require.NoError(t, filepath.WalkDir(match, func(name string, _ fs.DirEntry, err error) error {
+			if strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
+				files = append(files, name)
+			}
+			return err
+		}))
+	}
+	return files
 }
 
 // Of returns the description of a name. It fails the test if there is none.

@@ -1,12 +1,7 @@
 package doctest
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io/fs"
-	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +13,29 @@ type Example struct {
 	// Wrong has the lines that begin with a minus sign or a space, and Right those with a plus sign or a space. Each
 	// lacks that sign.
 	Wrong, Right []string
+}
+
+// Session is one side of an example that is a shell session. It shows files with cat, and then runs one command.
+type Session struct {
+	Files map[string]string
+	Args  []string
+	// Shown is a part of the command's output. The example may wrap it over several lines.
+	Shown string
+}
+
+// ReadSession parses the lines of a session. Those that begin with # are comments.
+func ReadSession(t *testing.T, lines []string) Session {
+	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.HasPrefix(line, "# ") })
+	blocks, err := ConsoleBlocks(slices.Concat([]string{"```console"}, lines))
+	require.NoError(t, err)
+	commands := blocks[0].Commands
+	last := commands[len(commands)-1]
+	s := Session{Files: map[string]string{}, Args: last.Args, Shown: strings.Join(last.Output, " ")}
+	for _, c := range commands[:len(commands)-1] {
+		require.Equal(t, "cat", c.Args[0])
+		s.Files[c.Args[1]] = strings.Join(c.Output, "\n") + "\n"
+	}
+	return s
 }
 
 // Examples returns the diff blocks of a Markdown text.
@@ -39,43 +57,4 @@ func Examples(t *testing.T, text string) (all []Example) {
 		all = append(all, x)
 	}
 	return all
-}
-
-// Constants returns the string constants that the Go files below dir export with a type, as in "Class" or
-// "broker.Class". It reads the source, so that a test also finds a constant that no list in the code has.
-func Constants(t *testing.T, dir, typeName string) (values []string) {
-	add := func(node ast.Node) bool {
-		spec, ok := node.(*ast.ValueSpec)
-		if !ok || !spec.Names[0].IsExported() || len(spec.Values) != 1 || nameOf(spec.Type) != typeName {
-			return true
-		}
-		if text, ok := spec.Values[0].(*ast.BasicLit); ok {
-			value, err := strconv.Unquote(text.Value)
-			require.NoError(t, err)
-			values = append(values, value)
-		}
-		return false
-	}
-	require.NoError(t, filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
-			return err
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-		if err == nil {
-			ast.Inspect(file, add)
-		}
-		return err
-	}))
-	require.NotEmpty(t, values, "%s has no constant of the type %s", dir, typeName)
-	return values
-}
-
-func nameOf(typeExpr ast.Expr) string {
-	switch x := typeExpr.(type) {
-	case *ast.Ident:
-		return x.Name
-	case *ast.SelectorExpr:
-		return nameOf(x.X) + "." + x.Sel.Name
-	}
-	return ""
 }

@@ -1,10 +1,12 @@
 // Package manual finds the parts of a Markdown manual that define some words.
 //
 // Three kinds of part define words: a section defines its heading, an item of the glossary its bold terms, and a row
-// of a table the words in its first column. A section of the directory reference hides the others, and the glossary comes first.
+// of a table the words in its first column. A section of the directory reference hides the others. Otherwise the glossary comes first,
+// and the rows that quote output next.
 package manual
 
 import (
+	"cmp"
 	"io/fs"
 	"regexp"
 	"slices"
@@ -24,6 +26,8 @@ type Entry struct {
 	Text string
 	// Level is the number of # before the heading of a section, and 0 for a term or a row.
 	Level int
+	// Quotes is set for a row whose names are words of the output.
+	Quotes bool
 }
 
 // InReference reports whether the entry is a section of the reference that explains printed words.
@@ -33,6 +37,14 @@ var punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 
 func anchor(heading string) string {
 	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+}
+
+// Anchors returns the anchors of the headings of a Markdown text, as GitHub derives them.
+func Anchors(text string) (anchors []string) {
+	for _, section := range sections("", text) {
+		anchors = append(anchors, anchor(section.Heading))
+	}
+	return anchors
 }
 
 // Location returns the page and the anchor of the entry, as a link from the root of the project has them.
@@ -49,7 +61,7 @@ func Read(root fs.FS) (m Manual, _ error) {
 		}
 		text, err := fs.ReadFile(root, page)
 		for _, section := range sections(page, string(text)) {
-			m = slices.Concat(m, Manual{section}, terms(section), rows(section))
+			m = append(m, slices.Concat(Manual{section}, terms(section), rows(section))...)
 		}
 		return err
 	})
@@ -57,21 +69,39 @@ func Read(root fs.FS) (m Manual, _ error) {
 }
 
 // Find returns the entries that define the words. Letter case, quotes and a final colon do not matter, and a hyphen
-// equals a space. The words may also be the Location of a section, or its page.
+// equals a space. A plural finds its singular if it has no entry. The words may also be the Location of a section, or its page.
 func (m Manual) Find(words string) []Entry {
 	located := m.where(func(e Entry) bool { return e.Level > 0 && (words == e.Location() || words == "docs/"+e.Page) })
 	if located != nil {
 		return located
 	}
-	wanted := normalized(words)
-	found := m.where(func(e Entry) bool {
-		return wanted != "" && slices.ContainsFunc(e.Names, func(name string) bool { return normalized(name) == wanted })
-	})
+	found := m.defining(normalized(words))
+	if found == nil {
+		found = m.defining(strings.TrimSuffix(normalized(words), "s"))
+	}
 	if reference := found.where(Entry.InReference); reference != nil {
 		return reference
 	}
-	inGlossary := func(e Entry) bool { return e.Page == glossary }
-	return append(found.where(inGlossary), found.where(func(e Entry) bool { return !inGlossary(e) })...)
+	slices.SortStableFunc(found, func(a, b Entry) int { return cmp.Compare(a.rank(), b.rank()) })
+	return found
+}
+
+// defining takes normalized words.
+func (m Manual) defining(wanted string) Manual {
+	return m.where(func(e Entry) bool {
+		return wanted != "" && slices.ContainsFunc(e.Names, func(name string) bool { return normalized(name) == wanted })
+	})
+}
+
+// rank orders the entries that define the same words.
+func (e Entry) rank() int {
+	switch {
+	case e.Page == glossary:
+		return 0
+	case e.Quotes:
+		return 1
+	}
+	return 2
 }
 
 // Names returns the words that the entries define, each once.

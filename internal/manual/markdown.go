@@ -56,9 +56,10 @@ var outputColumns = []string{"Words", "The output says"}
 func rows(section Entry) (all []Entry) {
 	for _, t := range table.FindAllStringSubmatch(section.Text, -1) {
 		titles := cells(t[1])
-		naming := max(0, slices.IndexFunc(titles, func(title string) bool { return slices.Contains(outputColumns, title) }))
+		quoting := slices.IndexFunc(titles, func(title string) bool { return slices.Contains(outputColumns, title) })
+		naming := max(0, quoting)
 		for line := range strings.Lines(t[2]) {
-			e, row := Entry{Page: section.Page, Heading: section.Heading}, cells(line)
+			e, row := Entry{Page: section.Page, Heading: section.Heading, Quotes: quoting >= 0}, cells(line)
 			for n, cell := range row[:min(len(row), len(titles))] {
 				if n == naming {
 					e.Names = namesIn(cell)
