@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 )
 
@@ -31,13 +32,13 @@ type job struct {
 	starts              string     // see traceModule.starts
 	kind                *batchKind
 
-	from, to int         // the current part is steps[from:to]
-	carried  []tlc.Value // the initial states of the current part; nil for the first part
-	final    []tlc.Value // the states that TLC reached at the end of the current part
-	accepted bool        // the current part is accepted
-	done     bool        // the last part is accepted
-	reached  int         // the furthest step that TLC is known to have reached
-	reason   string      // why the job is undecided
+	from, to int               // the current part is steps[from:to]
+	carried  []tlc.Value       // the initial states of the current part; nil for the first part
+	final    []tlc.Value       // the states that TLC reached at the end of the current part
+	accepted bool              // the current part is accepted
+	done     bool              // the last part is accepted
+	reached  int               // the furthest step that TLC is known to have reached
+	reason   *undecided.Reason // why the job is undecided
 	reject   *Rejection
 }
 

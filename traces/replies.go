@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/model/op"
+	"purgelab/model/undecided"
 )
 
 // The events of a trace of ReplyVersion that say what became of a write's reply. Neither reports a replica's state.
@@ -110,9 +111,9 @@ func (r Replies) String() string {
 }
 
 // countReplies also returns the reason why t is undecided, if it omits a reply.
-func countReplies(t *Trace) (r Replies, omission string) {
+func countReplies(t *Trace) (r Replies, omission *undecided.Reason) {
 	if t.Header.Version < ReplyVersion {
-		return r, ""
+		return r, nil
 	}
 	r.Recorded = true
 	u := newUnanswered()
@@ -126,7 +127,7 @@ func countReplies(t *Trace) (r Replies, omission string) {
 		}
 	}
 	if left := u.sorted(); len(left) > 0 {
-		omission = fmt.Sprintf("%s, on line %d, has neither a Reply nor a NoReply", left[0], u.writes[left[0]].Number)
+		omission = undecided.NoOutcome.Because("%s, on line %d, has neither a Reply nor a NoReply", left[0], u.writes[left[0]].Number)
 	}
 	return r, omission
 }

@@ -16,6 +16,7 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/internal/output"
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 )
 
@@ -57,13 +58,14 @@ const Limit = 10 * time.Minute
 type Report struct {
 	Trace   string      `json:"trace"`
 	Verdict tlc.Verdict `json:"verdict"`
-	// Reason says why the trace is undecided.
-	Reason  string  `json:"reason,omitempty"`
-	Events  int     `json:"events"` // in the file
-	Steps   int     `json:"steps"`  // in all pieces
-	Judged  int     `json:"judged"` // the steps that were accepted or rejected
-	Pieces  int     `json:"pieces"`
-	Replies Replies `json:"replies"`
+	// Reason says why the trace is undecided, and ReasonName which kind of reason that is.
+	Reason     string         `json:"reason,omitempty"`
+	ReasonName undecided.Name `json:"reason_name,omitempty"`
+	Events     int            `json:"events"` // in the file
+	Steps      int            `json:"steps"`  // in all pieces
+	Judged     int            `json:"judged"` // the steps that were accepted or rejected
+	Pieces     int            `json:"pieces"`
+	Replies    Replies        `json:"replies"`
 	// Unchecked names what the trace's version does not record, apart from the replies.
 	Unchecked []string `json:"unchecked,omitempty"`
 	// Unrecorded is as in Header.
@@ -104,10 +106,12 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 		out[i] = Report{Trace: t.Name, Events: len(t.Lines)}
 		d := findDesign(t.Header.Design)
 		if why := d.unsupported(t); why != "" {
-			out[i].Reason = "not validated: " + why
+			out[i].setReason(undecided.TraceNotModelled.Because("not validated: %s", why))
 			continue
 		}
-		out[i].Replies, out[i].Reason = countReplies(t)
+		replies, omission := countReplies(t)
+		out[i].Replies = replies
+		out[i].setReason(omission)
 		out[i].Unchecked, out[i].Unrecorded = t.Header.unchecked(), t.Header.Unrecorded
 		for _, j := range d.jobs(t) {
 			j.trace = i
@@ -130,7 +134,7 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 			j.reject.Replay = list[j.trace].Header.Replay
 			r.Rejections = append(r.Rejections, *j.reject)
 		case !j.done && r.Reason == "":
-			r.Reason = j.piece.String() + ": " + j.reason
+			r.setReason(j.reason.Name().Because("%s: %s", j.piece, j.reason))
 			if j.from > 0 {
 				r.Reason += fmt.Sprintf(" (%d of its %d steps were accepted)", j.from, len(j.steps))
 			}
@@ -168,18 +172,25 @@ func (r *Report) conclude(silent []string) {
 	blamed := slices.ContainsFunc(r.Rejections, func(x Rejection) bool { return x.Event.Action != Boot })
 	switch {
 	case len(r.Rejections) > 0 && len(silent) > 0 && !blamed:
-		r.Verdict, r.Reason = tlc.Undecided, fmt.Sprintf("the specification does not model silent disk corruption (%s), which may be why it rejects the boot on line %d: %s",
-			strings.Join(silent, ", "), r.Rejections[0].Line, r.Rejections[0].Reason)
+		r.Verdict = tlc.Undecided
+		r.setReason(undecided.SilentCorruption.Because("the specification does not model silent disk corruption (%s), which may be why it rejects the boot on line %d: %s",
+			strings.Join(silent, ", "), r.Rejections[0].Line, r.Rejections[0].Reason))
 		r.Rejections = nil
 	case len(r.Rejections) > 0:
-		r.Verdict, r.Reason = tlc.Fail, ""
+		r.Verdict = tlc.Fail
+		r.setReason(nil)
 	case r.Reason != "":
 		r.Verdict = tlc.Undecided
 	case r.Pieces == 0:
-		r.Verdict, r.Reason = tlc.Undecided, "nothing to validate: no replica applied an op (Materialize, PurgeComplete)"
+		r.Verdict = tlc.Undecided
+		r.setReason(undecided.NothingToValidate.Because("nothing to validate: no replica applied an op (Materialize, PurgeComplete)"))
 	default:
 		r.Verdict = tlc.Pass
 	}
+}
+
+func (r *Report) setReason(reason *undecided.Reason) {
+	r.Reason, r.ReasonName = reason.String(), reason.Name()
 }
 
 type validator struct {
@@ -237,7 +248,7 @@ func (v *validator) batch(ctx context.Context, batch []*job) error {
 	if res.Verdict != tlc.Pass {
 		if len(batch) == 1 || ctx.Err() != nil || res.Code == tlc.CodeParse || res.Code == tlc.CodeConfig {
 			for _, j := range batch {
-				j.reason = cmp.Or(res.Reason, "the trace module reports "+res.Property)
+				j.reason = cmp.Or(res.ReasonName, undecided.TLCError).Because("%s", cmp.Or(res.Reason, "the trace module reports "+res.Property))
 			}
 			return nil
 		}

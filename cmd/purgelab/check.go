@@ -242,24 +242,16 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	return nil
 }
 
-// unclassified is the heading of the manual's entry for a violation without a class.
-const unclassified = "violation without a class"
-
 // printPointers names the entries of the manual that explain why a history does not pass.
 func printPointers(out io.Writer, line *checkLine) {
-	var entries []string
+	var see entries
 	for _, r := range line.Partitions {
-		for _, v := range r.Violations {
-			entries = append(entries, cmp.Or(string(v.Class), unclassified))
-		}
-		entries = append(entries, string(r.ReasonName))
+		see.addViolations(r.Violations)
+		see.addReason(r.ReasonName)
 	}
-	entries = slices.Concat(entries, []string{string(line.ReasonName)}, line.AcceptedWith)
-	for n, words := range entries {
-		if words != "" && slices.Index(entries, words) == n {
-			fmt.Fprintf(out, "  %s\n", helpPointer(words))
-		}
-	}
+	see.addReason(line.ReasonName)
+	see.add(line.AcceptedWith...)
+	see.printLines(out, "  ")
 }
 
 // shownPartitions limits the failing partitions that the text describes, and likewise the undecided ones.

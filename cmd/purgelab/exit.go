@@ -6,6 +6,7 @@ import (
 
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/internal/output"
+	"purgelab/model/undecided"
 )
 
 // Exit codes, as every command uses them.
@@ -40,6 +41,11 @@ func usageError(format string, args ...any) error {
 // undecidedError is an exitError for a verdict that could not be reached.
 func undecidedError(format string, args ...any) error {
 	return &exitError{exitUndecided, fmt.Errorf(format, args...)}
+}
+
+// undecidedBecause is an undecidedError whose reason has an entry in the manual.
+func undecidedBecause(name undecided.Name, format string, args ...any) error {
+	return &exitError{exitUndecided, name.Because(format, args...)}
 }
 
 // exitWith converts an exit code into the error that a command returns to exit with that code.

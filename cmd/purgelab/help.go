@@ -85,6 +85,3 @@ func completeHelp(cmd *cobra.Command, args []string, typed string) ([]string, co
 	names := slices.DeleteFunc(subcommandNames(command), func(name string) bool { return !strings.HasPrefix(name, typed) })
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
-
-// helpPointer returns the line that sends a reader to the manual's entry for some words.
-func helpPointer[Words ~string](words Words) string { return "see: purgelab help " + string(words) }

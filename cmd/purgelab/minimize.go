@@ -237,6 +237,7 @@ func printMinimized(w io.Writer, r *minimize.Result, lost *lostwrite.Report, out
 	}
 	line("replay", "%s", r.Run.Settings.Replay())
 	line("files", "%s", out)
+	entries{violatedProperty, r.Property}.printRows(line)
 	if r.Ended != nil {
 		line("verdict", "%s: interrupted; repeat the command to shrink it further", verdict.Undecided)
 	}

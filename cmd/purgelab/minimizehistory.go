@@ -130,6 +130,9 @@ func printHistory(cmd *cobra.Command, r *minimize.HistoryResult, out string) err
 	}
 	fmt.Fprintf(&b, "from      %s\nto        %s, in %s\n", plural(r.Before, "operation"), plural(len(r.Ops), "operation"), plural(r.Runs, "check"))
 	fmt.Fprintf(&b, "file      %s\n", out)
+	var see entries
+	see.addClass(string(r.Result.Class))
+	see.printLines(&b, "")
 	if r.Ended != nil {
 		fmt.Fprintf(&b, "verdict   %s: interrupted; repeat the command to shrink it further\n", verdict.Undecided)
 	}

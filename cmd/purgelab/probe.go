@@ -246,9 +246,14 @@ func probeRow(b *bytes.Buffer, name, format string, args ...any) {
 	fmt.Fprintf(b, "%-10s %s\n", name, fmt.Sprintf(format, args...))
 }
 
+// probeRows returns probeRow for one buffer.
+func probeRows(b *bytes.Buffer) func(name, format string, args ...any) {
+	return func(name, format string, args ...any) { probeRow(b, name, format, args...) }
+}
+
 func printProbe(out io.Writer, r *probe.Result) error {
 	var b bytes.Buffer
-	row := func(name, format string, args ...any) { probeRow(&b, name, format, args...) }
+	row := probeRows(&b)
 	if r.Operations > 0 {
 		row("broker", "%s, %s, %s", r.Version, plural(r.Nodes, "node"), plural(r.Clients, "client"))
 		row("contract", "%s", r.Contract)
@@ -347,6 +352,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Out != "" {
 		row("report", "%s", filepath.Join(r.Out, probe.ReportFile))
 	}
+	var see entries
+	see.addProbe(r)
+	see.printRows(row)
 	if r.Verdict == verdict.Undecided {
 		row("verdict", "%s: %s", r.Verdict, r.Reason)
 	} else {

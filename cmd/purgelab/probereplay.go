@@ -63,7 +63,9 @@ func printReplays(out io.Writer, r *probe.ReplaysResult) error {
 		probeRow(&b, "broker", "%s", r.Scripts[i].Version)
 	}
 	counts := map[verdict.Verdict]int{}
+	var see entries
 	for _, s := range r.Scripts {
+		see.addProbe(s.Result)
 		counts[s.Verdict]++
 		line := s.Name
 		if s.Attempts > 1 {
@@ -91,6 +93,7 @@ func printReplays(out io.Writer, r *probe.ReplaysResult) error {
 	}
 	probeRow(&b, "scripts", "%d: %d pass, %d fail, %d undecided", len(r.Scripts), counts[verdict.Pass], counts[verdict.Fail], counts[verdict.Undecided])
 	probeRow(&b, "reports", "%s, in a directory for each script", r.Out)
+	see.printRows(probeRows(&b))
 	probeRow(&b, "verdict", "%s", r.Verdict)
 	_, err := out.Write(b.Bytes())
 	return err

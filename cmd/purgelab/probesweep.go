@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
+	"purgelab/model/undecided"
 )
 
 // shownSeeds is the most seeds that are printed for a group of equal violations. shownUndecided is
@@ -128,6 +129,7 @@ func (r *sweepOutput) print(out io.Writer) error {
 		probeRow(&b, "logs", "%s", r.Logs)
 	}
 	probeRow(&b, "report", "%s", filepath.Join(r.Out, probe.ReportFile))
+	r.entries().printRows(probeRows(&b))
 	if r.Interrupted {
 		probeRow(&b, "verdict", "%s; interrupted", r.Verdict)
 	} else {
@@ -135,6 +137,21 @@ func (r *sweepOutput) print(out io.Writer) error {
 	}
 	_, err := out.Write(b.Bytes())
 	return err
+}
+
+// entries returns the headings of the manual that explain why a search does not pass.
+func (r *sweepOutput) entries() (see entries) {
+	for _, g := range r.Groups {
+		see.addClass(g.Class)
+	}
+	for _, u := range r.Undecided {
+		see.addReason(u.ReasonName)
+	}
+	see.addReason(r.ReasonName)
+	if r.Interrupted {
+		see.addReason(undecided.Interrupted)
+	}
+	return see
 }
 
 func (r *sweepOutput) groupText(g *probe.Group) string {

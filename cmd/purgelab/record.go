@@ -144,7 +144,7 @@ func (f *recordCommand) run(cmd *cobra.Command, args []string) error {
 		if len(summary.Errors) > 0 {
 			cause = strings.Join(summary.Errors, "; ")
 		}
-		return undecidedError("no request to a partition was recorded: %s\n%s", cause, helpPointer(undecided.NothingRecorded))
+		return undecidedBecause(undecided.NothingRecorded, "no request to a partition was recorded: %s", cause)
 	}
 	var text strings.Builder
 	line, err := f.check(cmd, &text)
@@ -178,7 +178,7 @@ func (f *recordCommand) record(cmd *cobra.Command, args []string) (kafkarecord.S
 	f.SASL, f.Warn = f.login(), func(text string) { fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: %s\n", text) }
 	recorder, err := kafkarecord.Start(cmd.Context(), f.Options)
 	if err != nil && cmd.Context().Err() != nil {
-		return kafkarecord.Summary{}, undecidedError("interrupted\n%s", helpPointer(undecided.Interrupted))
+		return kafkarecord.Summary{}, undecidedBecause(undecided.Interrupted, "interrupted")
 	} else if err != nil {
 		return kafkarecord.Summary{}, &exitError{exitUsage, err}
 	}

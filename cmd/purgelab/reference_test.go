@@ -16,9 +16,12 @@ import (
 	"purgelab/docs"
 	"purgelab/internal/doctest"
 	"purgelab/internal/manual"
+	"purgelab/internal/suite"
+	"purgelab/model/broker"
+	"purgelab/model/undecided"
 )
 
-// An entry of the reference on histories has one example, which is a shell session in a diff block:
+// An entry of the reference has one example, which is a shell session in a diff block:
 //
 //	 $ cat history.csv
 //	 ...
@@ -27,16 +30,22 @@ import (
 //	 $ purgelab check history.csv
 //	-a part of the output
 //
-// traces/vectors/driver tests the entries on the vectors.
+// traces/vectors/driver tests the entries on the vectors, and linearizability/probe those on probes.
 
-// needBroker lists the entries whose example no history can be, because only a running broker shows it.
-var needBroker = []string{"node failed", "replicas diverged", "replica stuck", "minor protocol difference", "nothing recorded"}
-
-// needBug lists those that only a bug of purgelab can show.
+// needBug lists the entries that only a bug of purgelab can show. Each must say so.
 var needBug = []string{"checkers disagree", "internal error"}
 
-// unclassedByProbes lists the words with which the violations of a probe begin that have no class.
-var unclassedByProbes = []string{"disk space not freed", "impossible refusal", "deleted topic survives", "session reused", "retry not recognized", "incomplete purge"}
+// inWords lists the other entries whose example does not run, each with the reason.
+var inWords = map[undecided.Name]string{
+	undecided.HistoryUnreadable: "it needs a disk that fails",
+	undecided.ToolMissing:       "TestMissingToolNamesItsEntry sets the environment that it needs",
+	undecided.SilentCorruption:  "only a run with a rare fault gives such a trace",
+	undecided.SampleTooSmall:    "a sample takes too long",
+	undecided.UnsafeView:        "a search must reach its time limit after another has finished within it",
+	undecided.ModelUnfit:        "it needs the models of an edited specification",
+	undecided.RefinementLost:    "it needs the models of an edited specification",
+	undecided.ProofOpen:         "it needs the models of an edited specification",
+}
 
 func readManual(t *testing.T) manual.Manual {
 	m, err := manual.Read(docs.Files)
@@ -49,18 +58,22 @@ func entriesOf(t *testing.T, page string) manual.Manual {
 }
 
 func probeClasses(t *testing.T) []string {
-	return append(doctest.Constants(t, "../../linearizability/probe", "broker.Class"), unclassedByProbes...)
+	shared := []string{string(broker.NodeFailed), string(broker.ReplicasDiverged), string(broker.ReplicaStuck), string(broker.MinorDifference)}
+	return append(doctest.Constants(t, "../../linearizability/probe", "broker.Class"), shared...)
 }
 
 func TestReferenceHasEachName(t *testing.T) {
-	const broker = "../../model/broker"
+	const contracts, reasons = "../../model/broker", "../../model/undecided/"
 	for page, names := range map[string][]string{
-		"violations.md": slices.Concat(doctest.Constants(t, broker, "Class"), probeClasses(t), []string{unclassified}),
-		"allowances.md": doctest.Constants(t, broker, "Allowance"),
-		"undecided.md":  doctest.Constants(t, "../../model/undecided", "Name"),
+		"violations.md":        slices.Concat(doctest.Constants(t, contracts, "Class"), probeClasses(t), []string{unclassified}),
+		"allowances.md":        doctest.Constants(t, contracts, "Allowance"),
+		"undecided.md":         doctest.Constants(t, reasons+"history.go", "Name"),
+		"undecided-probes.md":  doctest.Constants(t, reasons+"probe.go", "Name"),
+		"undecided-designs.md": doctest.Constants(t, reasons+"design.go", "Name"),
 	} {
-		assert.ElementsMatch(t, names, entriesOf(t, page).Names(), page)
+		assert.Equal(t, slices.Compact(slices.Sorted(slices.Values(names))), entriesOf(t, page).Names(), page)
 	}
+	assert.Subset(t, readManual(t).Names(), doctest.Constants(t, reasons, "Name"), "a file of constants lacks its page")
 }
 
 // A command with the same name, or a second entry, would hide an entry.
@@ -77,51 +90,70 @@ func TestHelpPrintsEachEntry(t *testing.T) {
 }
 
 func TestReferenceExamples(t *testing.T) {
-	withoutExample := slices.Concat(needBroker, needBug, probeClasses(t))
-	for page, exit := range map[string]int{"violations.md": exitViolated, "allowances.md": exitViolated, "undecided.md": exitUndecided} {
+	byProbes := probeClasses(t)
+	for page, exit := range map[string]int{
+		"violations.md": exitViolated, "allowances.md": exitViolated, "undecided.md": exitUndecided, "undecided-designs.md": exitUndecided,
+	} {
 		for _, e := range entriesOf(t, page) {
-			t.Run(e.Heading, func(t *testing.T) {
-				examples := doctest.Examples(t, e.Text)
-				if slices.Contains(withoutExample, e.Heading) {
-					require.Empty(t, examples)
-					return
-				}
-				require.Len(t, examples, 1)
-				t.Chdir(t.TempDir())
-				wrong, right := followSession(t, examples[0].Wrong, exit), followSession(t, examples[0].Right, exitPass)
-				if page == "allowances.md" {
-					require.Regexp(t, "\n  contract: .*allowing.* "+e.Heading, right)
-				} else {
-					require.Contains(t, wrong, helpPointer(e.Heading)+"\n")
-				}
-			})
+			if !slices.Contains(byProbes, e.Heading) {
+				t.Run(e.Heading, func(t *testing.T) { testEntry(t, e, exit) })
+			}
 		}
 	}
 }
 
-// followSession saves the files of a session, and runs its last command. It requires the exit code, and each line that
-// is shown as a part of the output. The line ^C interrupts the command.
-func followSession(t *testing.T, lines []string, exit int) (output string) {
-	blocks, err := doctest.ConsoleBlocks(slices.Concat([]string{"```console"}, lines))
-	require.NoError(t, err)
-	commands := blocks[0].Commands
-	last := commands[len(commands)-1]
-	for _, c := range commands[:len(commands)-1] {
-		require.Equal(t, "cat", c.Args[0])
-		require.NoError(t, os.WriteFile(c.Args[1], []byte(strings.Join(c.Output, "\n")+"\n"), 0o644))
+// testEntry runs both sides of an entry's example. exit is the code of the wrong one.
+func testEntry(t *testing.T, e manual.Entry, exit int) {
+	examples := doctest.Examples(t, e.Text)
+	switch {
+	case slices.Contains(needBug, e.Heading):
+		require.Contains(t, e.Text, "No input produces this reason")
+		require.Empty(t, examples)
+		return
+	case inWords[undecided.Name(e.Heading)] != "":
+		require.Contains(t, e.Text, "For example, ")
+		require.Empty(t, examples)
+		return
 	}
+	require.Len(t, examples, 1)
+	wrong, right := doctest.ReadSession(t, examples[0].Wrong), doctest.ReadSession(t, examples[0].Right)
+	switch wrong.Args[1] {
+	case "spec", "trace":
+		suite.Integration(t)
+	case "record":
+		useKafkaMock(t, &wrong)
+		useKafkaMock(t, &right)
+	}
+	t.Chdir(t.TempDir())
+	complaint, pass := followSession(t, wrong, exit), followSession(t, right, exitPass)
+	if e.Page == "reference/allowances.md" {
+		require.Regexp(t, "\n  contract: .*allowing.* "+e.Heading, pass)
+	} else {
+		require.Contains(t, complaint, helpPointer(e.Heading)+"\n")
+	}
+}
 
+// useKafkaMock starts a broker, and puts its address in the place of the one that a session has.
+func useKafkaMock(t *testing.T, s *doctest.Session) {
+	s.Args[slices.Index(s.Args, "localhost:9092")] = startKafkaMock(t, "correct")
+}
+
+// followSession saves the files of a session, and runs its command. It requires the exit code, and the text that
+// is shown as a part of the output. The line ^C interrupts the command.
+func followSession(t *testing.T, s doctest.Session, exit int) (output string) {
+	for name, text := range s.Files {
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
+	}
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	shown := strings.Join(last.Output, " ")
-	if shown == "^C" {
-		shown = ""
+	if s.Shown == "^C" {
+		s.Shown = ""
 		interrupt()
 	}
 	var out strings.Builder
-	require.Equal(t, "purgelab", last.Args[0])
-	require.Equal(t, exit, execute(ctx, last.Args[1:], &out, &out), out.String())
-	require.Contains(t, out.String(), shown)
+	require.Equal(t, "purgelab", s.Args[0])
+	require.Equal(t, exit, execute(ctx, s.Args[1:], &out, &out), out.String())
+	require.Contains(t, out.String(), s.Shown)
 	return out.String()
 }
 
@@ -141,21 +173,22 @@ func sourceOf(t *testing.T, dirs ...string) string {
 	return source.String()
 }
 
-func TestHistoriesGetReasonsOnlyByName(t *testing.T) {
+func TestReasonsAreMadeOnlyByName(t *testing.T) {
 	source := sourceOf(t, "linearizability/check", "linearizability/foreign", "linearizability/internal/linearize", "model")
 	assert.Empty(t, regexp.MustCompile(`verdict\.Result\{.*Reason:.*`).FindAllString(source, -1), "use verdict.LeftUndecided")
+	source = sourceOf(t, "cmd/purgelab", "linearizability", "model", "traces")
 	assert.Empty(t, regexp.MustCompile(`undecided\.Name\(.*`).FindAllString(source, -1), "add a constant to package undecided")
 }
 
 // No example prints these words, so at least they must be in the program.
 func TestReferenceQuotesTheSource(t *testing.T) {
-	source, quoted := sourceOf(t, "cmd/purgelab", "linearizability", "traces"), slices.Clone(unclassedByProbes)
+	source := sourceOf(t, "cmd/purgelab", "cmd/internal", "linearizability", "traces")
 	for _, e := range readManual(t) {
-		if e.Page == "reference/verdicts.md" && e.Level == 0 {
-			quoted = append(quoted, e.Names...)
+		if e.Level > 0 || !slices.Contains([]string{"reference/verdicts.md", "reference/summaries.md", "reference/undecided-probes.md"}, e.Page) {
+			continue
 		}
-	}
-	for _, words := range quoted {
-		assert.True(t, strings.Contains(source, words), "purgelab does not print %q", words)
+		for _, words := range e.Names {
+			assert.True(t, strings.Contains(source, words), "purgelab does not print %q", words)
+		}
 	}
 }

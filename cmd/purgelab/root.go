@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/version"
+	"purgelab/model/undecided"
 )
 
 func init() { cobra.EnableCommandSorting = false }
@@ -41,6 +42,9 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			hint = suggestValues(cmd)
 		}
 		fmt.Fprintf(stderr, "purgelab: %v%s\n", err, hint)
+		if name := undecided.NameOf(err, ""); name != "" {
+			fmt.Fprintln(stderr, helpPointer(name))
+		}
 	}
 	return codeOf(err)
 }

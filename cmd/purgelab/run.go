@@ -15,6 +15,7 @@ import (
 
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/rundir"
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/invariant"
@@ -101,7 +102,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 					LostWrites *lostwrite.Report `json:"lostWrites,omitempty"`
 				}{rec, listings(r.Causes, r.Violated()), lost})
 			} else {
-				err = printRun(cmd.OutOrStdout(), rec, lost, out, f.vary || f.explore)
+				err = printRun(cmd.OutOrStdout(), rec, r.Checked, lost, out, f.vary || f.explore)
 			}
 			if err != nil {
 				return err
@@ -133,7 +134,7 @@ func claimRunDir(dir string, s *run.Settings, force bool) error {
 }
 
 // printRun prints the settings, the injected faults and the verdicts of a run.
-func printRun(w io.Writer, r *run.Record, lost *lostwrite.Report, dir string, varied bool) error {
+func printRun(w io.Writer, r *run.Record, partitions []check.Result, lost *lostwrite.Report, dir string, varied bool) error {
 	var b bytes.Buffer
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(&b, "%-9s %s\n", name, fmt.Sprintf(format, args...))
@@ -202,6 +203,16 @@ func printRun(w io.Writer, r *run.Record, lost *lostwrite.Report, dir string, va
 	if dir != "" {
 		line("files", "%s", dir)
 	}
+	var see entries
+	for _, x := range bad {
+		see.addProperty(x)
+	}
+	for _, p := range partitions {
+		if p.Verdict == verdict.Fail {
+			see.addClass(string(p.Class))
+		}
+	}
+	see.printRows(line)
 	line("verdict", "%s", r.Verdict)
 	_, err := w.Write(b.Bytes())
 	return err

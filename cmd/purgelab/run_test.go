@@ -19,6 +19,6 @@ func TestInterruptedRunIsShort(t *testing.T) {
 	}
 	r.Results = append(r.Results, verdict.Result{Verdict: verdict.Undecided, Property: "Linearizable", Reason: "partition 0: interrupted"})
 	var b bytes.Buffer
-	require.NoError(t, printRun(&b, &r, nil, "", false))
+	require.NoError(t, printRun(&b, &r, nil, nil, "", false))
 	require.Contains(t, b.String(), "undecided AckDurable and 2 more: interrupted\nundecided Linearizable: partition 0: interrupted\nreplay ")
 }

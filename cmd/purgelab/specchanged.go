@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
 	"purgelab/traces/tlc/proof"
@@ -27,6 +28,7 @@ type changeCheck struct {
 	dir      string
 	outcomes []models.Outcome
 	causes   []string // of an undecided verdict
+	see      entries  // explain those causes that are no model's
 	writeErr error
 }
 
@@ -46,6 +48,10 @@ func (c *specCheck) runChanged(cmd *cobra.Command, dir string) error {
 		return err
 	}
 	run.print(map[string]any{"verdict": result, "reason": reason}, "verdict %s: %s", result, cmp.Or(strings.Join(run.causes, "\n  "), reason))
+	run.see.addReason(undecided.NameOf(err, ""))
+	if result == verdict.Undecided && !jsonWanted(cmd) {
+		run.see.printLines(cmd.OutOrStdout(), "")
+	}
 	for _, o := range run.outcomes {
 		c.junit.record(modelCase(o))
 	}
@@ -99,7 +105,7 @@ func (c *changeCheck) check() (string, error) {
 	case err != nil:
 		return "", &exitError{exitUsage, err}
 	case edit.Empty() && edit.TraceFiles != nil:
-		return "", undecidedError("%s", traceFilesHint(edit))
+		return "", undecidedBecause(undecided.ChangeNotSeen, "%s", traceFilesHint(edit))
 	case edit.Empty() && edit.Comments:
 		return "only comments or blank space changed", nil
 	case edit.Empty():
@@ -119,7 +125,7 @@ func (c *changeCheck) check() (string, error) {
 	plan, err := edit.Plan(c.cmd.Context(), tool, tier)
 	switch {
 	case err != nil && c.cmd.Context().Err() != nil:
-		return "", undecidedError("%w", err)
+		return "", undecidedBecause(undecided.Interrupted, "%v", err)
 	case err != nil:
 		return "", usageError("%s: %w", relativeToWorkDir(c.dir), err)
 	case len(plan.Changes)+len(plan.Models)+len(plan.Unchecked) == 0:
@@ -131,13 +137,13 @@ func (c *changeCheck) check() (string, error) {
 		return "", err
 	}
 	if err := c.printBounds(plan); err != nil {
-		return "", undecidedError("%w", err)
+		return "", undecidedBecause(undecided.TLCError, "%v", err)
 	}
 	if len(plan.Models) == 0 && len(plan.Omitted) > 0 {
-		return "", undecidedError("no model of the %s tier uses the change: add --tier %s", tier, plan.Omitted[0].Tier)
+		return "", undecidedBecause(undecided.ChangeNotSeen, "no model of the %s tier uses the change: add --tier %s", tier, plan.Omitted[0].Tier)
 	}
 	if len(plan.Models) == 0 && len(plan.OtherDesigns) > 0 {
-		return "", undecidedError("no model of %s uses the change, but %s does: omit --design", c.design.value, plan.OtherDesigns[0].Name)
+		return "", undecidedBecause(undecided.ChangeNotSeen, "no model of %s uses the change, but %s does: omit --design", c.design.value, plan.OtherDesigns[0].Name)
 	}
 	reason := "no counterexample within the bounds of " + plural(len(plan.Models), "model")
 	if len(plan.Models) == 0 {
@@ -217,8 +223,15 @@ func (c *changeCheck) decide(tool tlc.Tool, plan *models.Plan) error {
 		return proofErr
 	}
 	causes := c.review(tool, plan, files)
+	if causes != nil {
+		c.see.addReason(undecided.ChangeNotSeen)
+	}
 	if proofErr != nil {
 		causes = append(causes, proofErr.Error())
+		c.see.addReason(undecided.ProofOpen)
+	}
+	if len(plan.Unchecked) > 0 {
+		c.see.addReason(undecided.ModelUnfit)
 	}
 	c.causes = c.withUndecidedModels(causes, plan, files)
 	if c.causes != nil {
@@ -310,13 +323,13 @@ func (c *changeCheck) prove(files []string) error {
 		code, err := proveFiles(c.cmd, []string{path}, o, tlc.Undecided)
 		switch {
 		case errors.Is(err, proof.ErrInput):
-			return undecidedError("the prover does not accept the change: %v", err)
+			return undecidedBecause(undecided.ProofOpen, "the prover does not accept the change: %v", err)
 		case err != nil:
 			return err
 		case code == exitViolated:
 			return &exitError{code, fmt.Errorf("no model that ran finds a violation of a guarantee, but the induction for %s fails: Inv may need strengthening, or the change is wrong beyond the bounds", file)}
 		case code != exitPass:
-			return undecidedError("the proof of %s did not finish", file)
+			return undecidedBecause(undecided.ProofOpen, "the proof of %s did not finish", file)
 		}
 	}
 	return nil

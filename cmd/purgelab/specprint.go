@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/linearizability/report"
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
 )
@@ -68,29 +69,30 @@ func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
 }
 
 type specLine struct {
-	Name     string         `json:"name"`
-	Verdict  tlc.Verdict    `json:"verdict"`
-	Expected string         `json:"expected"`
-	Got      string         `json:"got"`
-	Distinct int64          `json:"distinct"`
-	Depth    int            `json:"depth"`
-	Seconds  float64        `json:"seconds"`
-	Workers  int            `json:"workers,omitempty"`
-	Modified bool           `json:"modified,omitempty"`
-	Problem  string         `json:"problem,omitempty"`
-	Trace    []string       `json:"trace,omitempty"`
-	Sample   *models.Sample `json:"sample,omitempty"`
-	NotRun   bool           `json:"not_run,omitempty"`
-	Harm     *models.Harm   `json:"harm,omitempty"`
-	Notes    []string       `json:"notes,omitempty"`
-	Warnings []string       `json:"warnings,omitempty"`
+	Name       string         `json:"name"`
+	Verdict    tlc.Verdict    `json:"verdict"`
+	Expected   string         `json:"expected"`
+	Got        string         `json:"got"`
+	Distinct   int64          `json:"distinct"`
+	Depth      int            `json:"depth"`
+	Seconds    float64        `json:"seconds"`
+	Workers    int            `json:"workers,omitempty"`
+	Modified   bool           `json:"modified,omitempty"`
+	Problem    string         `json:"problem,omitempty"`
+	ReasonName undecided.Name `json:"reason_name,omitempty"`
+	Trace      []string       `json:"trace,omitempty"`
+	Sample     *models.Sample `json:"sample,omitempty"`
+	NotRun     bool           `json:"not_run,omitempty"`
+	Harm       *models.Harm   `json:"harm,omitempty"`
+	Notes      []string       `json:"notes,omitempty"`
+	Warnings   []string       `json:"warnings,omitempty"`
 }
 
 func (p *specPrinter) print(o models.Outcome) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := specLine{Name: o.Model.Name, Verdict: o.Verdict, Expected: o.Model.Expect, Got: o.Got(), Modified: o.Modified, Problem: o.Problem}
-	l.Sample, l.NotRun = o.Sample, o.NotRun
+	l.Sample, l.NotRun, l.ReasonName = o.Sample, o.NotRun, o.ReasonName
 	if o.Notes != "" {
 		l.Notes = strings.Split(o.Notes, "\n")
 	}
@@ -184,7 +186,9 @@ func (p *specPrinter) finish(outcomes []models.Outcome) error {
 	count := map[tlc.Verdict]int{}
 	var seconds float64
 	var notRun int
+	var see entries
 	for _, o := range outcomes {
+		see.addReason(o.ReasonName)
 		count[o.Verdict]++
 		if o.NotRun {
 			notRun++
@@ -200,6 +204,7 @@ func (p *specPrinter) finish(outcomes []models.Outcome) error {
 			fmt.Fprintf(p.out, ", %d not run", notRun)
 		}
 		fmt.Fprintf(p.out, "; %.0f s of TLC\n", seconds)
+		see.printLines(p.out, "")
 	}
 	switch {
 	case p.err != nil:

@@ -26,6 +26,7 @@ import (
 	"purgelab/linearizability/run/lostwrite"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/verdict/junit"
+	"purgelab/model/undecided"
 )
 
 var defaultSeeds = fmt.Sprintf("1..%d", run.DefaultSeeds)
@@ -157,7 +158,7 @@ was not executed, 3 bad usage.`,
 			}
 			warnUncaught(cmd, &s, sum.Verdict(), &sum.Effects)
 			if sum.Runs < len(sum.Done) && !sum.Stopped {
-				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", workLeft(sum))}
+				return &exitError{sum.Verdict().ExitCode(), undecided.Interrupted.Because("interrupted: %s left; repeat the command to resume", workLeft(sum))}
 			}
 			return exitWith(sum.Verdict().ExitCode())
 		},
@@ -338,12 +339,25 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 			return err
 		}
 	}
+	sweepEntries(s, secondary).printLines(&b, "")
 	if len(groups) > 0 {
 		fmt.Fprintf(&b, "replay %s\n", groups[0].Cheapest.Replay)
 	}
 	fmt.Fprintf(&b, "verdict %s: %s\n", s.Verdict(), runCounts(s))
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// sweepEntries returns the headings of the manual that explain why a sweep does not pass. secondary holds the failures of
+// traces that another failure of their run would hide.
+func sweepEntries(s *run.Summary, secondary []run.Failure) (see entries) {
+	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(s.Undecided), run.Groups(secondary)) {
+		see.addRun(&g.Cheapest)
+	}
+	if see == nil && s.Runs == len(s.Done) && s.Passed() == 0 {
+		see.addReason(undecided.NoRunPassed)
+	}
+	return see
 }
 
 // printGroup summarizes runs that did not pass for the same probable cause. It prints how many there

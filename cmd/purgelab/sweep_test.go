@@ -70,7 +70,7 @@ func TestInterruptedSweep(t *testing.T) {
 	code, out, log := sweep(interruptOnceThere(t, "out/seed-*"), bad...)
 	require.Equal(t, exitViolated, code)
 	require.Regexp(t, `\nverdict fail: \d+ pass, [1-9]\d* fail, 0 undecided, [1-9]\d* not run\n$`, out)
-	require.Regexp(t, `^purgelab: interrupted: \d+ runs? left; repeat the command to resume\n$`, log)
+	require.Regexp(t, `^purgelab: interrupted: \d+ runs? left; repeat the command to resume\nsee: purgelab help interrupted\n$`, log)
 	code, out, log = sweep(context.Background(), bad...)
 	require.Equal(t, exitViolated, code)
 	require.Equal(t, want, out)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
 	"purgelab/traces/tlc/proof"
@@ -71,7 +72,7 @@ install), 3 a file has the wrong checksum.`,
 func locateTLC(cmd *cobra.Command) (tlc.Tool, error) {
 	dir, err := toolDir()
 	if err != nil {
-		return tlc.Tool{}, &exitError{exitUndecided, err}
+		return tlc.Tool{}, undecidedBecause(undecided.ToolMissing, "%v", err)
 	}
 	tool, err := tlc.Find(cmd.Context(), dir, cmd.ErrOrStderr())
 	return tool, toolError(cmd, err)
@@ -81,7 +82,7 @@ func locateTLC(cmd *cobra.Command) (tlc.Tool, error) {
 func locateZ3(cmd *cobra.Command) (proof.Z3, error) {
 	dir, err := toolDir()
 	if err != nil {
-		return proof.Z3{}, &exitError{exitUndecided, err}
+		return proof.Z3{}, undecidedBecause(undecided.ToolMissing, "%v", err)
 	}
 	z3, err := proof.FindZ3(cmd.Context(), dir, cmd.ErrOrStderr())
 	return z3, toolError(cmd, err)
@@ -91,8 +92,10 @@ func toolError(cmd *cobra.Command, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, tlc.ErrMissing) || cmd.Context().Err() != nil:
-		return &exitError{exitUndecided, err}
+	case cmd.Context().Err() != nil:
+		return undecidedBecause(undecided.Interrupted, "%v", err)
+	case errors.Is(err, tlc.ErrMissing):
+		return undecidedBecause(undecided.ToolMissing, "%v", err)
 	}
 	return &exitError{exitUsage, err}
 }

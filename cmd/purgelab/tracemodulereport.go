@@ -48,6 +48,7 @@ func moduleReportText(r userspec.Report) string {
 			}
 		}
 	}
+	traceEntries(r.Verdict, r.ReasonName).printLines(&b, "  ")
 	return b.String()
 }
 

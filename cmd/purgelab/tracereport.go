@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/model/undecided"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )
@@ -62,6 +63,15 @@ func printReports(cmd *cobra.Command, reports []traces.Report, tool tlc.Tool, to
 	return total.finish(cmd, fmt.Sprintf(" (%s) %s", plural(steps, "step"), total.speed()))
 }
 
+// traceEntries returns the heading of the manual that explains why a trace is not accepted.
+func traceEntries(v tlc.Verdict, reason undecided.Name) (see entries) {
+	if v == tlc.Fail {
+		see.add(traceVerdicts[v])
+	}
+	see.addReason(reason)
+	return see
+}
+
 func reportText(r traces.Report) string {
 	w := new(strings.Builder)
 	fmt.Fprintf(w, "%s: %s: %s, %s\n", r.Trace, traceVerdicts[r.Verdict], plural(r.Events, "event"), plural(r.Pieces, "piece"))
@@ -85,5 +95,6 @@ func reportText(r traces.Report) string {
 		}
 		w.WriteString(text)
 	}
+	traceEntries(r.Verdict, r.ReasonName).printLines(w, "  ")
 	return w.String()
 }

@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // countingBroker counts its deletions.
@@ -53,7 +54,7 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Equal(t, 1, r.Passed)
-	require.Equal(t, []Undecided{{Seed: 1, Reason: "internal error of purgelab: planted in a client"}}, r.Undecided)
+	require.Equal(t, []Undecided{{Seed: 1, Reason: "internal error of purgelab: planted in a client", ReasonName: undecided.InternalError}}, r.Undecided)
 	require.EqualValues(t, 2, deleted.Load())
 	require.GreaterOrEqual(t, operationLines(readFile(t, SeedDir(w.Out, 1), HistoryFile)), 2*60)
 	require.Contains(t, string(readFile(t, SeedDir(r.Logs, 1), LogsDir, play.PanicLog)), "TestPanicInOneProbe")

@@ -17,12 +17,12 @@ package probe
 
 import (
 	"context"
-	"fmt"
 
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Run probes a broker and writes the output directory. A broker that does not start or
@@ -45,7 +45,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
 	// Replays may be incomplete this many times for each that counts, and before the first.
 	const maxIncomplete = 10
-	refusal := ""
+	var refusal *undecided.Reason
 	var premise search.Premise
 	for attempt, counted := 1, 0; ; attempt++ {
 		if c.Script != nil {
@@ -65,13 +65,13 @@ func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
 			return r, nil
 		case p.Run.RefusedToStart:
 			counted++
-			refusal = fmt.Sprintf("in attempt %d (seed %d), %s", attempt, c.Seed, r.Reason)
+			refusal = r.ReasonName.Because("in attempt %d (seed %d), %s", attempt, c.Seed, r.Reason)
 		case !p.Run.SkippedStep() || attempt-counted == maxIncomplete*(counted+1):
 			return r, nil
 		}
 		if counted == c.Script.Attempts {
-			if r.Verdict == verdict.Pass && refusal != "" {
-				return r, p.MarkUndecided(refusal + "; the saved files are those of the last attempt, which passed")
+			if r.Verdict == verdict.Pass && refusal != nil {
+				return r, p.MarkUndecided(refusal.Name().Because("%s; the saved files are those of the last attempt, which passed", refusal))
 			}
 			return r, nil
 		}

@@ -92,14 +92,51 @@ func TestPurgelabd(t *testing.T) {
 	})
 }
 
-// testWrongAnswers probes a correct server through a proxy that simulates bugs. Each bug may change
-// the fields of a request, or answer it with a status and a body.
-func testWrongAnswers(t *testing.T, o Options) {
+type fields = map[string]json.RawMessage
+
+// requestBug may change the fields of a request, or answer it with a status and a body.
+type requestBug func(operation string, f fields) (int, string)
+
+// proxyHandler serves a request, usually by passing it on to the server.
+type proxyHandler func(w http.ResponseWriter, r *http.Request, server http.Handler)
+
+// throughProxy returns the options that reach a running server through a proxy.
+func throughProxy(t *testing.T, o Options, handle proxyHandler) Options {
 	server := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs[0]})
-	type fields = map[string]json.RawMessage
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handle(w, r, server) }))
+	t.Cleanup(proxy.Close)
+	o.Addrs = []string{proxy.Listener.Addr().String()}
+	return o
+}
+
+func changingRequests(bug requestBug) proxyHandler {
+	return func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+		var f fields
+		if json.NewDecoder(r.Body).Decode(&f) == nil {
+			if status, body := bug(path.Base(r.URL.Path), f); status != 0 {
+				http.Error(w, body, status)
+				return
+			}
+			body, _ := json.Marshal(f)
+			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		}
+		server.ServeHTTP(w, r)
+	}
+}
+
+// ignoresPosition is the bug of a server that takes no position from a request without an incarnation.
+func ignoresPosition(_ string, f fields) (int, string) {
+	if f["incarnation"] == nil {
+		delete(f, "at")
+	}
+	return 0, ""
+}
+
+// testWrongAnswers probes a correct server through a proxy that simulates bugs.
+func testWrongAnswers(t *testing.T, o Options) {
 	for _, c := range []struct {
 		want string // in the reason; empty for any violation
-		bug  func(operation string, f fields) (int, string)
+		bug  requestBug
 	}{
 		{"impossible refusal: a valid delete-bookmark got HTTP 404", func(operation string, _ fields) (int, string) {
 			if operation == "delete-bookmark" {
@@ -120,27 +157,10 @@ func testWrongAnswers(t *testing.T, o Options) {
 			}
 			return 0, ""
 		}},
-		{"a poll at the first position of the deleted topic was answered ok", func(_ string, f fields) (int, string) {
-			if f["at"] != nil && f["incarnation"] == nil {
-				delete(f, "at")
-			}
-			return 0, ""
-		}},
+		{"a poll at the first position of the deleted topic was answered ok", ignoresPosition},
 	} {
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			var f fields
-			if json.NewDecoder(r.Body).Decode(&f) == nil {
-				if status, body := c.bug(path.Base(r.URL.Path), f); status != 0 {
-					http.Error(w, body, status)
-					return
-				}
-				body, _ := json.Marshal(f)
-				r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-			}
-			server.ServeHTTP(w, r)
-		}))
-		defer proxy.Close()
-		o.Addrs, o.Duration, o.Clients = []string{proxy.Listener.Addr().String()}, 300*time.Millisecond, 2
+		o := throughProxy(t, o, changingRequests(c.bug))
+		o.Duration, o.Clients = 300*time.Millisecond, 2
 		r := probeUntil(t, o, func(*Result) bool { return false })
 		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 		require.Contains(t, r.Reason, c.want)
@@ -154,13 +174,10 @@ func testSiblings(t *testing.T, o Options) {
 	r := probeUntil(t, o, func(*Result) bool { return true })
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 
-	server := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs[0]})
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	o = throughProxy(t, o, func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 		r.URL.Path = strings.Replace(r.URL.Path, "/partitions/0/purge", "/partitions/1/purge", 1)
 		server.ServeHTTP(w, r)
-	}))
-	defer proxy.Close()
-	o.Addrs = []string{proxy.Listener.Addr().String()}
+	})
 	r = probeUntil(t, o, func(*Result) bool { return false })
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 }

@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Replays replays several scripts, one after the other, each as Run does. Each script gets a directory
@@ -75,13 +75,14 @@ func (w *Replays) Run(ctx context.Context) (*ReplaysResult, error) {
 	for _, next := range pending {
 		begin := time.Now()
 		if next.err == nil && ctx.Err() != nil {
-			next.err = errors.New("interrupted")
+			next.err = undecided.Interrupted.Because("interrupted")
 		}
 		if next.err == nil {
 			next.Result, next.err = runAttempts(ctx, next.config)
 		}
 		if next.err != nil {
-			next.Result = &Result{Format: result.Format, Target: w.Target, Faults: []Fault{}, Verdict: verdict.Undecided, Reason: next.err.Error()}
+			next.Result = &Result{Format: result.Format, Target: w.Target, Faults: []Fault{}}
+			next.Conclude(verdict.Undecided, undecided.NameOf(next.err, undecided.ProbeIncomplete).Because("%v", next.err))
 		}
 		next.Elapsed = time.Since(begin)
 		r.Scripts, r.Verdict = append(r.Scripts, next.Replayed), verdict.Worst(r.Verdict, next.Verdict)

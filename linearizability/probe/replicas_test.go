@@ -46,6 +46,8 @@ func (f *followedTopic) ReadReplica(_ context.Context, node int) ([]operation.Re
 		if f.behind <= slowReads {
 			journal = journal[:len(journal)/2]
 		}
+	case f.follower == "stops after one write":
+		journal = journal[:min(1, len(journal))]
 	case f.follower == "stops at a purge" && purge >= 0:
 		journal = journal[:purge]
 	case f.follower == "purges late" && purge >= 0 && purge+1 < len(journal):

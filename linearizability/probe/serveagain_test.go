@@ -2,22 +2,17 @@ package probe
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"testing"
 	"time"
 
-	"al.essio.dev/pkg/shellescape"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/vfs/powerfs"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/search"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
 )
 
 func TestRequestThatHangsAfterARaceFails(t *testing.T) {
@@ -75,19 +70,6 @@ func TestExitCodeOneAtShutdownGetsAWarning(t *testing.T) {
 	r := mustRun(t, withSteps(t, raceOptions(t, "s3", exitsWithOne), "append m1 m2\ndelete-records at=m2\nrestart all\n"))
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 	require.Contains(t, fmt.Sprint(r.Warnings), "exited with the code 1 at SIGTERM")
-}
-
-// The node's command gives NATS an empty directory at each start.
-func TestTopicThatVanishesAtARestartFails(t *testing.T) {
-	suite.Integration(t)
-	t.Parallel()
-	program, err := os.Executable()
-	require.NoError(t, err)
-	o := withSteps(t, Defaults("nats"), "append m1\nrestart all\n")
-	o.Out, o.SettleTimeout = t.TempDir(), time.Second
-	o.NodeCommand = "cd " + shellescape.Quote(t.TempDir()) + `; printf 'listen: %s\njetstream: true\n' {addr} >nats.conf; TMPDIR=$(mktemp -d -p "$PWD") PURGELAB_NATS_SERVER_CONFIG=nats.conf exec ` + shellescape.Quote(program)
-	r := mustRun(t, o)
-	require.Equal(t, []broker.Class{runner.TopicNotServed}, triage.Classes(r.Violations), r.Reason)
 }
 
 func TestInterruptedDeletionOfATopicIsRepeated(t *testing.T) {

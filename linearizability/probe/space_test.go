@@ -26,12 +26,18 @@ func TestPurgeOfNATSFreesTheDisk(t *testing.T) {
 	require.Contains(t, r.Reason, "no data directory grew")
 }
 
-// SQLite keeps the pages of deleted rows in its file.
-func TestPurgeThatFreesNothingFailsOnRequest(t *testing.T) {
-	o := exampleAdapter(t, "tempfile.gettempdir()", `os.path.realpath(__file__ + ".data")`)
+// adapterWithData returns the example adapter, with its databases in the data directory of a node.
+func adapterWithData(t *testing.T, edits ...string) Options {
+	o := exampleAdapter(t, append(edits, "tempfile.gettempdir()", `os.path.realpath(__file__ + ".data")`)...)
 	link := o.Command[1] + ".data"
 	o.NodeCommand = `sh -c 'ln -sfn "$0" "$1" && exec sleep 1000' {data} ` + link
 	o.Command = append([]string{"sh", "-c", `until test -d "$0"; do sleep 0.01; done; exec "$@"`, link}, o.Command...)
+	return o
+}
+
+// SQLite keeps the pages of deleted rows in its file.
+func TestPurgeThatFreesNothingFailsOnRequest(t *testing.T) {
+	o := adapterWithData(t)
 	o.Duration, o.ShrinkTimeout = time.Nanosecond, time.Minute
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,8 +57,7 @@ func (w *Sweep) reports(r *Result) bool {
 
 // decided reports whether every check of the run has reached a verdict.
 func (r *Result) decided() bool {
-	property, _ := r.undecided()
-	return property == ""
+	return !slices.ContainsFunc(r.Results, func(x verdict.Result) bool { return x.Verdict == verdict.Undecided })
 }
 
 func (w *Sweep) outcome(r *Result) *Outcome {
@@ -74,7 +74,8 @@ func (w *Sweep) outcome(r *Result) *Outcome {
 	}
 	failure := Failure{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Causes: r.Causes, Symptoms: r.symptoms(), Steps: r.Steps, Replay: r.replay()}
 	if failure.Property, failure.Reason = r.FirstFailure(); r.Verdict == verdict.Undecided {
-		failure.Property, failure.Reason = r.undecided()
+		x := r.firstUndecided()
+		failure.Property, failure.Reason, failure.ReasonName = x.Property, x.Reason, x.ReasonName
 	}
 	failure.Check, failure.Violation = r.checkOf(failure.Property), r.verdicts().First(failure.Property)
 	failure.Branch = w.branchOf(o.Seed)
@@ -88,13 +89,13 @@ func (w *Sweep) outcome(r *Result) *Outcome {
 	return o
 }
 
-func (r *Result) undecided() (property, reason string) {
+func (r *Result) firstUndecided() verdict.Result {
 	for _, x := range r.Results {
 		if x.Verdict == verdict.Undecided {
-			return x.Property, x.Reason
+			return x
 		}
 	}
-	return "", ""
+	return verdict.Result{}
 }
 
 // Execute simulates one run for each seed in this process, up to w.Jobs in parallel, and passes each

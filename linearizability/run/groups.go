@@ -100,6 +100,9 @@ func symptom(property, check, reason string) string {
 	return property + ": " + check
 }
 
+// Unexplained is the Failure.Check of a history whose violation has no class.
+const Unexplained = "unexplained-reply"
+
 // checkOf names the check that reports a property's violation, or returns "" if it has no name. For a
 // history, that is the class of the violation.
 func (r *Result) checkOf(property string) string {
@@ -111,7 +114,7 @@ func (r *Result) checkOf(property string) string {
 	}
 	for _, x := range r.Checked {
 		if property == check.Property && x.Verdict == verdict.Fail {
-			return cmp.Or(string(x.Class), "unexplained-reply")
+			return cmp.Or(string(x.Class), Unexplained)
 		}
 	}
 	return ""

@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/run/search"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Sweep runs many seeds of the same settings.
@@ -58,6 +59,8 @@ type Failure struct {
 	Property string          `json:"property"`
 	Violated []string        `json:"violated,omitempty"` // all violated properties
 	Reason   string          `json:"reason"`
+	// ReasonName says which kind of reason leaves the run undecided.
+	ReasonName undecided.Name `json:"reason_name,omitempty"`
 	// Check names the check of Property that failed, and Violation has the details if it is an invariant.
 	Check     string               `json:"check,omitempty"`
 	Violation *invariant.Violation `json:"violation,omitempty"`

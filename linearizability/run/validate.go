@@ -122,7 +122,7 @@ func (t *TraceJudge) validate(ctx context.Context, jobs int, runs []*Result) ([]
 
 // addTraceVerdict records the result of trace validation.
 func (r *Result) addTraceVerdict(report *traces.Report) {
-	x := verdict.Result{Property: TraceAccepted, Reason: report.Reason}
+	x := verdict.Result{Property: TraceAccepted, Reason: report.Reason, ReasonName: report.ReasonName}
 	switch report.Verdict {
 	case tlc.Pass:
 		x.Verdict = verdict.Pass
@@ -144,7 +144,7 @@ func (r *Result) separateTraceFailure(failure Failure) *Failure {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
 			failure.Verdict, failure.Property, failure.Reason, failure.Violated = x.Verdict, x.Property, x.Reason, nil
-			failure.Check, failure.Violation, failure.Causes = "", nil, nil
+			failure.ReasonName, failure.Check, failure.Violation, failure.Causes = x.ReasonName, "", nil, nil
 			failure.Symptoms, failure.Replay = nil, r.replayOf(TraceAccepted)
 			return &failure
 		}

@@ -16,6 +16,7 @@ import (
 	"purgelab/internal/seeds"
 	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 )
 
@@ -68,7 +69,8 @@ func TestUndecidedTraces(t *testing.T) {
 	require.Equal(t, []*Result{r, &none}, decided)
 	require.Equal(t, verdict.Pass, r.Verdict)
 	require.Equal(t, verdict.Undecided, none.Verdict)
-	require.Equal(t, verdict.Result{Property: TraceAccepted, Verdict: verdict.Undecided, Reason: "nothing to validate: no replica applied an op (Materialize, PurgeComplete)"}, none.Results[len(none.Results)-1])
+	reason := undecided.NothingToValidate.Because("nothing to validate: no replica applied an op (Materialize, PurgeComplete)")
+	require.Equal(t, verdict.LeftUndecided(TraceAccepted, reason), none.Results[len(none.Results)-1])
 
 	judge.Tool.Java = "/nowhere/java"
 	sum, err := (&Sweep{Settings: Settings{Ops: 20}, From: 1, To: 2, Traces: judge}).Run(context.Background())

@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
+	"purgelab/model/undecided"
 )
 
 // evaluate returns the run's result, with a verdict for each property. If the simulation ended
@@ -24,13 +25,6 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 		return r
 	}
 	r.Violations, r.Waived = m.watch.Violations(), m.watch.Waived()
-	add := func(v verdict.Verdict, property, reason string) {
-		r.Results = append(r.Results, verdict.Result{Verdict: v, Property: property, Reason: reason})
-	}
-	holds, why := verdict.Pass, ""
-	if m.ended != nil {
-		holds, why = verdict.Undecided, fmt.Sprintf("interrupted: %v", m.ended)
-	}
 	names := invariant.For(r.design())
 	if r.Settings.CompactOps > 0 {
 		names = append(slices.Clone(names), invariant.Transfers(r.design())...)
@@ -47,11 +41,11 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 		i := slices.IndexFunc(r.Violations, violates)
 		if i < 0 {
 			if !slices.ContainsFunc(r.Waived, violates) {
-				add(holds, name, why)
+				r.Results = append(r.Results, m.notViolated(name))
 			}
 			continue
 		}
-		add(verdict.Fail, name, r.Violations[i].String())
+		r.Results = append(r.Results, verdict.Result{Verdict: verdict.Fail, Property: name, Reason: r.Violations[i].String()})
 		if cause := r.Violations[i].Cause; cause != "" {
 			r.Causes[name] = cause
 		}
@@ -64,6 +58,14 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 		r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 	}
 	return r
+}
+
+// notViolated returns the result of an invariant that has held as long as the simulation ran.
+func (m *simulation) notViolated(property string) verdict.Result {
+	if m.ended != nil {
+		return verdict.LeftUndecided(property, undecided.Interrupted.Because("interrupted: %v", m.ended))
+	}
+	return verdict.Result{Verdict: verdict.Pass, Property: property}
 }
 
 func (r *Result) operations() ([]operation.Op, error) {
@@ -79,12 +81,12 @@ func (m *simulation) linearizable(ctx context.Context) verdict.Result {
 	r := m.seen
 	ops, err := r.operations()
 	if err != nil {
-		return verdict.Result{Property: check.Property, Reason: err.Error()}
+		return verdict.LeftUndecided(check.Property, undecided.HistoryUnreadable.Because("%v", err))
 	}
 	total, all, err := check.History(ctx, ops, r.CheckOptions())
 	r.Checked = all
 	if err != nil {
-		return verdict.Result{Property: check.Property, Reason: err.Error()}
+		return verdict.LeftUndecided(check.Property, undecided.HistoryUnreadable.Because("%v", err))
 	}
 	r.checked = true
 	if check.ModelsDisagree(all) {

@@ -79,14 +79,14 @@ type Result struct {
 	// Reason explains a failure with a small example, or says why a check is undecided. It is
 	// empty for a pass.
 	Reason string `json:"reason,omitempty"`
-	// ReasonName says which kind of reason leaves the check of a history undecided. "purgelab help" explains each.
+	// ReasonName says which kind of reason leaves the check undecided. "purgelab help" explains each.
 	ReasonName undecided.Name `json:"reason_name,omitempty"`
 	// Shown lists the operations that together show a violation, the decisive one last, if they
 	// are known.
 	Shown []Shown `json:"shown,omitempty"`
 }
 
-// LeftUndecided returns the result of a history's check that has no verdict.
+// LeftUndecided returns the result of a check that has no verdict.
 func LeftUndecided(property string, reason *undecided.Reason) Result {
 	return Result{Property: property, Reason: reason.String(), ReasonName: reason.Name()}
 }

@@ -16,6 +16,7 @@ import (
 
 	"purgelab/internal/excerpt"
 	"purgelab/internal/output"
+	"purgelab/model/undecided"
 )
 
 // Options say which module and configuration TLC checks, and how it is run.
@@ -141,7 +142,7 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	start := time.Now()
 	running, err := tool.start(ctx, o, meta, &stderr)
 	if err != nil && ctx.Err() != nil {
-		return &Result{Reason: fmt.Sprintf("no verdict after 0 s: %v (TLC had not started)", context.Cause(ctx))}, nil
+		return &Result{Reason: fmt.Sprintf("no verdict after 0 s: %v (TLC had not started)", context.Cause(ctx)), ReasonName: StopReason(ctx)}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("tlc: start %s: %w", tool.Java, err)
 	}
@@ -166,14 +167,24 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 		if errors.Is(cause, context.DeadlineExceeded) {
 			cause = errors.New("the time limit is reached")
 		}
+		res.ReasonName = StopReason(ctx)
 		res.Reason = fmt.Sprintf("no verdict after %.0f s: %v", res.Seconds, cause)
 		return res, nil
 	} else if cause != nil {
+		res.ReasonName = StopReason(ctx)
 		res.Reason = fmt.Sprintf("no verdict after %.0f s: %v (%d distinct states so far)", res.Seconds, context.Cause(ctx), res.Distinct)
 		return res, nil
 	}
 	rd.decide(config, o.Simulate > 0, strings.TrimSpace(stderr.text.String()))
 	return res, nil
+}
+
+// StopReason names the reason for a run whose context has ended.
+func StopReason(ctx context.Context) undecided.Name {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return undecided.TLCTimedOut
+	}
+	return undecided.Interrupted
 }
 
 var (
@@ -244,7 +255,7 @@ func (o Options) keepFile() (io.WriteCloser, error) {
 // only after an exhaustive check.
 func (r *reader) decide(c Config, simulated bool, stderr string) {
 	res := r.result
-	undecided := func(why string) { res.Verdict, res.Reason = Undecided, why }
+	failed := func(why string) { res.Verdict, res.Reason, res.ReasonName = Undecided, why, undecided.TLCError }
 	switch {
 	case r.violation.Number != 0 && len(res.Errors) == 0:
 		known := false
@@ -252,7 +263,7 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 			known = known || code == res.Code
 		}
 		if !known {
-			undecided(fmt.Sprintf("TLC reported %q but exited with code %d", firstLine(r.violation.Text), res.Code))
+			failed(fmt.Sprintf("TLC reported %q but exited with code %d", firstLine(r.violation.Text), res.Code))
 			return
 		}
 		res.Verdict, res.Property, res.Reason = Fail, c.violated(r.violation), firstLine(r.violation.Text)
@@ -268,7 +279,7 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 			res.Reason += " (counterexample not readable: " + r.badState.Error() + ")"
 		}
 	case len(res.Errors) > 0:
-		undecided(strings.Join(strings.Fields(res.Errors[0]), " "))
+		failed(strings.Join(strings.Fields(res.Errors[0]), " "))
 		if res.Code == CodeParse && len(res.Output) > 0 {
 			// SANY explains a parse error outside of the frames.
 			res.Reason += " " + excerpt.Line(strings.Join(res.Output, " "), 500)
@@ -276,8 +287,8 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 	case res.Code == 0 && r.finished && (r.success || simulated):
 		res.Verdict = Pass
 	case stderr != "":
-		undecided(fmt.Sprintf("TLC stopped with exit code %d: %s", res.Code, firstLine(stderr)))
+		failed(fmt.Sprintf("TLC stopped with exit code %d: %s", res.Code, firstLine(stderr)))
 	default:
-		undecided(fmt.Sprintf("TLC stopped with exit code %d without a verdict", res.Code))
+		failed(fmt.Sprintf("TLC stopped with exit code %d without a verdict", res.Code))
 	}
 }

@@ -22,7 +22,11 @@
 // may show as a pass.
 package tlc
 
-import "fmt"
+import (
+	"fmt"
+
+	"purgelab/model/undecided"
+)
 
 // Verdict is the outcome of one TLC run: pass, fail or undecided.
 type Verdict int
@@ -83,6 +87,8 @@ type Result struct {
 	Verdict  Verdict
 	Property string // what is violated, if Verdict is Fail
 	Reason   string // one line: why the run is undecided, or TLC's violation message
+	// ReasonName says which kind of reason leaves the run undecided.
+	ReasonName undecided.Name
 
 	Generated int64 // states generated
 	Distinct  int64 // distinct states; 0 in a simulation

@@ -8,6 +8,7 @@ import (
 
 	"purgelab/internal/excerpt"
 	"purgelab/internal/text"
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
 )
@@ -20,6 +21,8 @@ type Report struct {
 	Verdict tlc.Verdict `json:"verdict"`
 	// Reason says why the trace is undecided.
 	Reason string `json:"reason,omitempty"`
+	// ReasonName is the heading of that reason's entry, which `purgelab help` prints.
+	ReasonName undecided.Name `json:"reason_name,omitempty"`
 	// Events is the number of events in the file.
 	Events int `json:"events"`
 	// Judged is the number of events that were accepted or rejected.
@@ -88,42 +91,44 @@ type Rejection struct {
 func (o Options) report(t *Trace, r tlc.TraceResult) Report {
 	out := Report{Trace: t.Name, Events: t.Events, Judged: r.Matched}
 	x := models.ExplainTrace(o.Spec, o.Model, r)
+	var reason *undecided.Reason
 	switch r.Outcome {
 	case tlc.Matched:
 		out.Coverage = o.coverage(r, x)
 		if r.Steps == 0 {
-			out.Reason = "nothing to validate: the trace has no event after Init"
+			reason = undecided.NothingToValidate.Because("nothing to validate: the trace has no event after Init")
 		} else if !r.Compares {
-			out.Reason = "the trace compares nothing: its actions can occur in this order, but no event gives the value of an argument or a variable"
+			reason = undecided.NothingCompared.Because("the trace compares nothing: its actions can occur in this order, but no event gives the value of an argument or a variable")
 		} else {
 			out.Verdict = tlc.Pass
 		}
 	case tlc.Ambiguous:
 		if r.Property == "" {
-			out.Reason = "a behaviour matches the trace, but the specification can violate a property on the way, and " + o.gap(r, x)
+			reason = undecided.TraceSearchGap.Because("a behaviour matches the trace, but the specification can violate a property on the way, and %s", o.gap(r, x))
 			break
 		}
 		r.Line = r.History[len(r.History)-1].Line
-		out.Reason = fmt.Sprintf("the trace matches a behaviour that violates %s, and one that does not; log more arguments, variables or actions to tell them apart", r.Property)
+		reason = undecided.AmbiguousTrace.Because("the trace matches a behaviour that violates %s, and one that does not; log more arguments, variables or actions to tell them apart", r.Property)
 		out.Rejections = []Rejection{o.rejection(r, x)}
 	case tlc.Stuck, tlc.Violated:
 		if r.Error != nil && r.Error.Line == r.Line {
-			out.Reason = o.gap(r, x)
+			reason = undecided.TraceSearchGap.Because("%s", o.gap(r, x))
 			break
 		}
 		out.Rejections = []Rejection{o.rejection(r, x)}
 		if gap := o.gap(r, x); gap != "" {
-			out.Reason = fmt.Sprintf("no behaviour that was found matches up to %s, but %s", lineText(r.Line), gap)
+			reason = undecided.TraceSearchGap.Because("no behaviour that was found matches up to %s, but %s", lineText(r.Line), gap)
 		} else if r.Line == 0 && r.Outcome == tlc.Stuck {
-			out.Reason = "the specification has no initial state"
+			reason = undecided.NoInitialState.Because("the specification has no initial state")
 		} else if bound := o.unconfirmedBound(r); bound != "" {
-			out.Reason = fmt.Sprintf("%[1]s is wrong unless %[2]s only bounds the model; raise that constant, or confirm it as a limit of the system with --set %[2]s=%[3]s",
+			reason = undecided.BoundExceeded.Because("%[1]s is wrong unless %[2]s only bounds the model; raise that constant, or confirm it as a limit of the system with --set %[2]s=%[3]s",
 				lineText(r.Line), bound, excerpt.Line(r.Bounds[bound], 60))
 		} else {
 			out.Verdict = tlc.Fail
 			out.Judged++
 		}
 	}
+	out.Reason, out.ReasonName = reason.String(), reason.Name()
 	return out
 }
 

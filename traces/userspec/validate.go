@@ -26,6 +26,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
 )
@@ -122,7 +123,7 @@ func (o Options) validate(ctx context.Context, tool tlc.Tool, name string, batch
 	reports := make([]Report, len(batch))
 	for i, t := range batch {
 		if i >= len(res.Traces) {
-			reports[i] = Report{Trace: t.Name, Events: t.Events, Reason: res.Reason}
+			reports[i] = Report{Trace: t.Name, Events: t.Events, Reason: res.Reason, ReasonName: cmp.Or(res.ReasonName, undecided.TLCError)}
 		} else if unknown := res.Traces[i].Unknown; unknown != nil {
 			return nil, unknownNameError(t.Name, *unknown)
 		} else {

@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 	"purgelab/traces/vectors/known"
 )
 
@@ -76,7 +77,7 @@ func (a *accepted) excuse(ctx context.Context, r *play.Recording) {
 	case lost != nil && a.accepts(ctx, r, *lost), lost == nil && had > 0 && (r.Incomplete == nil || explained):
 		r.Result.Verdict, r.Result.Reason, r.Result.Evidence, r.Incomplete, r.Ending = verdict.Pass, "", nil, nil, ""
 	case had > 0:
-		r.Result.Verdict, r.Result.Reason = verdict.Undecided, r.Ending
+		r.Result.Conclude(verdict.Undecided, undecided.ProbeIncomplete.Because("%s", r.Ending))
 	}
 }
 

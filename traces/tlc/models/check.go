@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/internal/sany"
@@ -60,6 +61,8 @@ type Outcome struct {
 	Verdict tlc.Verdict
 	// Problem says in one line what disagrees, or why there is no verdict.
 	Problem string
+	// ReasonName says which kind of problem leaves the model undecided.
+	ReasonName undecided.Name
 	// Gaps has a line for each cause in Problem, if the review has prevented a pass.
 	Gaps string
 	// Modified reports that the model's files differ from those that its state count was
@@ -78,6 +81,16 @@ type Outcome struct {
 	Obstacle Obstacle
 
 	guaranteesHold bool // the model passes without its auxiliary properties
+}
+
+// leaveUndecided replaces the verdict and its problem.
+func (o *Outcome) leaveUndecided(reason *undecided.Reason) {
+	o.Verdict, o.Problem, o.ReasonName = tlc.Undecided, reason.String(), reason.Name()
+}
+
+// notChecked returns the outcome of a model on which TLC could not run.
+func notChecked(m Model, err error) Outcome {
+	return Outcome{Model: m, Problem: err.Error(), ReasonName: undecided.TLCError}
 }
 
 // Got returns the result in the format of Model.Expect: "pass", or the name of the violated
@@ -162,7 +175,7 @@ func isLong(list []Model, jobs int) bool {
 
 func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {
-		return Outcome{Model: m, NotRun: true, Problem: "not started: " + context.Cause(ctx).Error()}
+		return Outcome{Model: m, NotRun: true, Problem: "not started: " + context.Cause(ctx).Error(), ReasonName: tlc.StopReason(ctx)}
 	}
 	o.trees = cmp.Or(o.trees, &syntaxTrees{})
 	outcome := checkWith(ctx, tool, m, o, extension{})
@@ -186,7 +199,7 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 	}
 	operators, reductions, err := corrections(ctx, tool, o.Dir, m, o.trees)
 	if err != nil {
-		return Outcome{Model: m, Problem: err.Error()}
+		return notChecked(m, err)
 	}
 	e = e.and(operators.extension)
 	applied := reductions
@@ -208,7 +221,7 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 		outcome = runModel(ctx, tool, m, o, e)
 	}
 	if operators.err != nil && outcome.Got() == ExpectPass { // an error in the modules is better described by TLC
-		outcome.Verdict, outcome.Problem = tlc.Undecided, operators.err.Error()
+		outcome.leaveUndecided(undecided.TLCError.Because("%v", operators.err))
 	}
 	if m.outside && reductions.notes != nil && outcome.Verdict == tlc.Pass && m.Expect == ExpectPass {
 		return searchBehindReductions(ctx, tool, outcome, o, e, reductions)
@@ -219,7 +232,7 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extension) Outcome {
 	modified, err := m.modified(o.Dir)
 	if err != nil {
-		return Outcome{Model: m, Problem: err.Error()}
+		return notChecked(m, err)
 	}
 	expected := m
 	if modified && !o.Enough {
@@ -241,7 +254,7 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 	}
 	cfg, err := m.readConfig(o.Dir)
 	if err != nil {
-		return Outcome{Model: m, Problem: err.Error()}
+		return notChecked(m, err)
 	}
 	opt.Explain = tlc.Config{Invariants: cfg.Names(config.Invariant), Properties: cfg.Names(config.Property)}
 	var res *tlc.Result
@@ -252,9 +265,10 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 		res, err = runExtended(ctx, tool, opt, e)
 	}
 	if err != nil {
-		return Outcome{Model: m, Problem: err.Error()}
+		return notChecked(m, err)
 	}
 	verdict, problem := Compare(expected, res, res.Workers > 1)
+	name := res.ReasonName
 	dirs, root := searchPath(o.Dir, m.Module)
 	addCaptions(dirs, root, res.Trace)
 	switch keyword := unknownKeyword(tool, cfg, res); {
@@ -265,16 +279,16 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 		problem = describeAssumption(dirs, res.Reason)
 	case verdict == tlc.Pass && sample != nil:
 		if problem = sample.shortfall(m); problem != "" {
-			verdict = tlc.Undecided
+			verdict, name = tlc.Undecided, undecided.SampleTooSmall
 		}
 	case verdict == tlc.Pass && res.Verdict == tlc.Pass && res.Distinct == 0 && (cfg.Behaviour() != nil || checksProperties(cfg)):
-		verdict, problem = tlc.Undecided, describeNoInitialState(m, cfg, res)
+		verdict, name, problem = tlc.Undecided, undecided.NoInitialState, describeNoInitialState(m, cfg, res)
 	case verdict == tlc.Undecided && res.Code == tlc.CodeParse:
 		problem = sany.ReadErrors(strings.Join(slices.Concat(res.Output, res.Errors), "\n"), "").Error()
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}
-	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
+	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, ReasonName: name, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
 }
 
 // Compare compares TLC's result for model m with what the manifest expects. It also compares the

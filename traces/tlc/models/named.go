@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 )
 
@@ -218,7 +219,8 @@ func (o *Outcome) apply(review Review, modules map[string]bool) {
 		}
 	}
 	if gaps != nil {
-		o.Verdict, o.Problem, o.Gaps = tlc.Undecided, strings.Join(gaps, "; "), strings.Join(gaps, "\n")
+		o.leaveUndecided(undecided.ChangeNotSeen.Because("%s", strings.Join(gaps, "; ")))
+		o.Gaps = strings.Join(gaps, "\n")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 )
 
@@ -36,23 +37,26 @@ func (p *Plan) qualify(o Outcome) Outcome {
 		if m.Tier != "" && !slices.Contains(p.edit.Modules, root) && reUnassigned.MatchString(o.Result.Reason) {
 			result := *o.Result
 			result.Trace = nil
-			o.Result, o.Obstacle = &result, Unfit
-			o.Problem = fmt.Sprintf("a step or the configuration of %s leaves a name without a value: %s", root, oneLine(o.Problem))
+			o.Result = &result
+			o.obstruct(Unfit, fmt.Sprintf("a step or the configuration of %s leaves a name without a value: %s", root, oneLine(o.Problem)))
 		}
-		return o
 	case m.Expect != ExpectPass && !m.witness() && o.Got() != ExpectPass && o.Got() != tlc.Assumption:
-		o.Obstacle, o.Problem = Unfit, fmt.Sprintf("it contains a bug, and now violates %s before %s", o.Got(), m.Expect)
+		o.obstruct(Unfit, fmt.Sprintf("it contains a bug, and now violates %s before %s", o.Got(), m.Expect))
 	case o.Got() == "Inv" && o.guaranteesHold && !p.touches(r.propertyOnly(m, "Inv")):
-		o.Obstacle, o.Problem = StaleInv, "the guarantees hold, but the inductive invariant Inv does not: adapt it to the change"
+		o.obstruct(StaleInv, "the guarantees hold, but the inductive invariant Inv does not: adapt it to the change")
 	case refinement(o.Got()) && p.editedAbstraction(m, o.Got()) != "":
-		o.Obstacle, o.Problem = LostRefinement, fmt.Sprintf("%s no longer refines %s", r.designOf(m), p.editedAbstraction(m, o.Got()))
+		o.obstruct(LostRefinement, fmt.Sprintf("%s no longer refines %s", r.designOf(m), p.editedAbstraction(m, o.Got())))
 	case refinement(m.Expect) && p.editedAbstraction(m, m.Expect) != "":
-		o.Obstacle, o.Problem = Unfit, "the edited "+p.editedAbstraction(m, m.Expect)+" allows the step that this model expects it to forbid"
-	default:
-		return o
+		o.obstruct(Unfit, "the edited "+p.editedAbstraction(m, m.Expect)+" allows the step that this model expects it to forbid")
 	}
-	o.Verdict = tlc.Undecided
 	return o
+}
+
+// obstruct leaves an outcome undecided because of an obstacle.
+func (o *Outcome) obstruct(obstacle Obstacle, problem string) {
+	names := map[Obstacle]undecided.Name{Unfit: undecided.ModelUnfit, LostRefinement: undecided.RefinementLost, StaleInv: undecided.ProofOpen}
+	o.Obstacle = obstacle
+	o.leaveUndecided(names[obstacle].Because("%s", problem))
 }
 
 // editedAbstraction returns the edited module that a built-in property of model m instantiates. It returns "" if there is

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/tlc"
+	"purgelab/model/undecided"
 )
 
 // A strayModule is a user's module that extends the design of a model, but that the model does not import. A configuration
@@ -23,9 +23,8 @@ func (o *Outcome) noteStrayModules(before *revision, dir string) {
 		if s.configured {
 			o.note(fmt.Sprintf("this model does not use your module %s; check %[1]s.cfg too", s.name))
 		} else {
-			o.Verdict = tlc.Undecided
 			fact, advice := noModelUses(s.name)
-			o.Problem = fact + ": " + advice
+			o.leaveUndecided(undecided.ChangeNotSeen.Because("%s: %s", fact, advice))
 		}
 	}
 }

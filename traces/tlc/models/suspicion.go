@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
@@ -43,13 +44,12 @@ func searchBehindReductions(ctx context.Context, tool tlc.Tool, passed Outcome, 
 		found.Result.Seconds += passed.Result.Seconds
 		return found
 	case ctx.Err() != nil:
-		passed.Verdict, passed.Problem = tlc.Undecided, "not finished: "+context.Cause(ctx).Error()
+		passed.leaveUndecided(tlc.StopReason(ctx).Because("not finished: %v", context.Cause(ctx)))
 	case found.Verdict == tlc.Pass:
 		passed.note("it also passes when it is " + strings.Join(safe.notes, ", and "))
 	default:
-		passed.Verdict = tlc.Undecided
-		passed.Problem = fmt.Sprintf("its VIEW or SYMMETRY may hide a violation, and the search for one %s: "+
-			"make the following change in %s, and bound the model if it is then infinite", unfinished(found), filepath.Base(passed.Model.Cfg))
+		passed.leaveUndecided(undecided.UnsafeView.Because("its VIEW or SYMMETRY may hide a violation, and the search for one %s: "+
+			"make the following change in %s, and bound the model if it is then infinite", unfinished(found), filepath.Base(passed.Model.Cfg)))
 		passed.note(notes)
 	}
 	return passed

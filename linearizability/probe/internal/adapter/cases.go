@@ -31,6 +31,15 @@ const (
 	PersistentError = broker.KeepsFailing
 )
 
+// The classes of the violations that the adapter of purgelabd finds in replies which the history lacks.
+const (
+	ImpossibleRefusal  broker.Class = "impossible refusal"
+	TopicSurvives      broker.Class = "deleted topic survives"
+	SessionReused      broker.Class = "session reused"
+	RetryNotRecognized broker.Class = "retry not recognized"
+	IncompletePurge    broker.Class = "incomplete purge"
+)
+
 // ProtocolCases names the survey and the cases of a Conforming broker.
 const ProtocolCases = "protocol-cases"
 

@@ -21,6 +21,7 @@ import (
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/undecided"
 )
 
 const (
@@ -123,7 +124,7 @@ func (b *Batches) play(ctx context.Context, entries []*entry, c play.Conditions)
 	}
 	for _, e := range entries {
 		if !slices.Contains(played, e) && e.last != nil && e.last.Refused() { // no run has shown that the broker recovers from that error
-			b.release(e, Outcome{Status: outcome.Undecided, Run: e.last, Reason: e.last.Ending})
+			b.release(e, Outcome{Status: outcome.Undecided, Run: e.last, Reason: undecided.ProbeIncomplete.Because("%s", e.last.Ending)})
 		}
 	}
 	return played
@@ -165,7 +166,7 @@ func (b *Batches) decideBatch(ctx context.Context, entries []*entry, attempt int
 	again := map[int][]*entry{}
 	for _, e := range entries {
 		runs = append(runs, Run{Recording: e.last, Report: func(o Outcome) {
-			if o.Disturbed && !e.last.Alone && ctx.Err() == nil && !b.ledger.ResemblesUndecided(e.Case, o.Reason) {
+			if o.Disturbed && !e.last.Alone && ctx.Err() == nil && !b.ledger.ResemblesUndecided(e.Case, o.Reason.String()) {
 				faults := len(e.last.Result.Faults)
 				again[faults] = append(again[faults], e)
 			} else {

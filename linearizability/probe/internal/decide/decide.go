@@ -25,6 +25,7 @@ import (
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Outcome is the result of a script or a workload.
@@ -33,7 +34,7 @@ type Outcome struct {
 	// Run led to the status. If that is Failed, it lacks the violations that the baseline has too.
 	Run *play.Recording
 	// Reason says why the status is Undecided, or why it is Inconclusive.
-	Reason string
+	Reason *undecided.Reason
 	// New is the violation of a script that has failed. It may be one that a known bug hid, and that only a
 	// replay without that bug's steps has shown.
 	New *reduce.Suspect
@@ -89,9 +90,9 @@ type inquiry struct {
 	known []Match
 	// controls holds the replays whose violations have been added.
 	controls []*baseline.Compared
-	// doubt says why the broker may not be to blame for the node's failure. unclear, if not empty, says why
+	// doubt says why the broker may not be to blame for the node's failure. unclear, if not nil, says why
 	// the run is undecided even if all its violations are excused.
-	doubt, unclear string
+	doubt, unclear *undecided.Reason
 }
 
 // suspect is a violation with the state of its examination.
@@ -102,6 +103,11 @@ type suspect struct {
 	// mayBeKnown is set while shrinking could lead to a known script. cause is set if it has.
 	mayBeKnown bool
 	cause      *cause
+}
+
+// mayBeNew returns the reason for a violation that has proved neither new nor old.
+func (s *suspect) mayBeNew(why string) *undecided.Reason {
+	return undecided.FailureMayBeNew.Because("%s; %s", s.Violation.Reason, why)
 }
 
 // DecideOne is Decide for a run that is no part of a batch. If the run is excused, it takes the worst outcome of the
@@ -198,8 +204,8 @@ func (j *Judge) outcomeOf(q *inquiry, over bool) Outcome {
 	complete := q.own.ViolationsExplainEnding() || q.ViolationsExplainEnding() || q.SharedFailure
 	switch {
 	case len(q.open) > 0:
-		o.Reason = q.open[0].Violation.Reason + "; " + baseline.Unfinished
-	case q.unclear != "":
+		o.Reason = q.open[0].mayBeNew(baseline.Unfinished)
+	case q.unclear != nil:
 		o.Reason = q.unclear
 	case !complete && !q.own.SameEnding || len(q.known) == 0 && q.own.Status != outcome.Old:
 		o.Reason, o.Disturbed = q.ending(), !q.Unexplained && q.UsageError() == nil
@@ -207,8 +213,9 @@ func (j *Judge) outcomeOf(q *inquiry, over bool) Outcome {
 		if o.Status = outcome.Old; len(q.known) > 0 {
 			o.Status = outcome.Known
 		}
-		if o.Inconclusive = q.doubt != "" || len(q.own.Result.Violations) == 0; o.Inconclusive {
-			o.Reason = cmp.Or(q.doubt, q.ending()) + "; the baseline does that too"
+		if o.Inconclusive = q.doubt != nil || len(q.own.Result.Violations) == 0; o.Inconclusive {
+			reason := cmp.Or(q.doubt, q.ending())
+			o.Reason = reason.Name().Because("%s; the baseline does that too", reason)
 		}
 	}
 	return o
@@ -230,11 +237,12 @@ func (j *Judge) asNew(s *suspect) *reduce.Suspect {
 }
 
 // ending says why a run is incomplete.
-func (q *inquiry) ending() string {
+func (q *inquiry) ending() *undecided.Reason {
+	name := cmp.Or(q.Result.ReasonName, undecided.ProbeIncomplete)
 	if q.Result.Verdict == verdict.Fail {
-		return cmp.Or(q.Ending, q.Result.Reason)
+		return name.Because("%s", cmp.Or(q.Ending, q.Result.Reason))
 	}
-	return q.Result.Reason
+	return name.Because("%s", q.Result.Reason)
 }
 
 // Verdict returns the verdict of a probe that consists of this one run.

@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 func TestExcusedViolationHidesNoUnclearOne(t *testing.T) {
@@ -22,7 +23,7 @@ func TestExcusedViolationHidesNoUnclearOne(t *testing.T) {
 		q.Recording = r
 		require.Equal(t, excused, new(Judge).outcomeOf(q, false).Status)
 
-		q.unclear = "another failure may be new"
+		q.unclear = undecided.FailureMayBeNew.Because("another failure may be new")
 		o := new(Judge).outcomeOf(q, false)
 		require.Equal(t, outcome.Undecided, o.Status)
 		require.Equal(t, q.unclear, o.Reason)

@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/model/undecided"
 )
 
 const (
@@ -32,7 +33,7 @@ func (j *Judge) examine(ctx context.Context, all []*inquiry, width int) {
 		switch s := q.open[0]; {
 		case s.screened == nil || len(due) == width:
 		case j.fruitless[s.Description()] >= MaxUndecided:
-			q.open, q.unclear = q.open[1:], s.Violation.Reason+"; the repetitions of similar failures did not tell the builds apart"
+			q.open, q.unclear = q.open[1:], s.mayBeNew("the repetitions of similar failures did not tell the builds apart")
 		default:
 			due, runs = append(due, q), append(runs, s.screened)
 		}
@@ -43,10 +44,10 @@ func (j *Judge) examine(ctx context.Context, all []*inquiry, width int) {
 	for i, compared := range j.Compare(ctx, runs) {
 		q := due[i]
 		if compared.Status == outcome.Undecided {
-			q.unclear = compared.Result.Reason
+			q.unclear = undecided.FailureMayBeNew.Because("%s", compared.Result.Reason)
 			j.fruitless[q.open[0].Description()]++
 		} else if compared.Partial {
-			q.unclear = "the script shows a known regression, and another failure that may be new"
+			q.unclear = undecided.FailureMayBeNew.Because("the script shows a known regression, and another failure that may be new")
 		}
 		if q.own == runs[i] {
 			q.own = compared
@@ -64,14 +65,14 @@ func (j *Judge) recognize(ctx context.Context, q *inquiry) {
 	s := q.open[0]
 	if s.cause != nil {
 		q.open = q.open[1:]
-		q.unclear = fmt.Sprintf("%s; that is known as %s, but no replay without its cause was decided, so it may hide another failure", s.Violation.Reason, s.cause.as[0].File)
+		q.unclear = s.mayBeNew(fmt.Sprintf("that is known as %s, but no replay without its cause was decided, so it may hide another failure", s.cause.as[0].File))
 		return
 	}
 	shrunk := *s.Suspect
 	shrunk.Shrunk = j.Shrink(ctx, ctx, s.Suspect)
 	as := j.knownAs(ctx, shrunk.Shrunk)
 	if ctx.Err() != nil || shrunk.Shrunk == nil {
-		q.open, q.unclear = q.open[1:], s.Violation.Reason+"; "+baseline.Unfinished
+		q.open, q.unclear = q.open[1:], s.mayBeNew(baseline.Unfinished)
 		return
 	}
 	s.Suspect, s.mayBeKnown = &shrunk, false

@@ -9,10 +9,13 @@ import (
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/broker"
+	"purgelab/model/undecided"
 )
 
 // failureReplays is how often a node's failure may miss on new servers before it counts as not repeated.
 const failureReplays = 3
+
+const notReplayed = "the probe ended before it could replay the node's failure"
 
 var alone = play.Conditions{Placement: play.Alone}
 
@@ -23,10 +26,10 @@ func (j *Judge) judgeEnding(ctx context.Context, q *inquiry) *play.Recording {
 	case q.SharedFailure:
 	case r.LostNode() || r.RefusedToStart && j.Baseline != "":
 		if doubt := j.doubtNodeFailure(ctx, r, q.Recurred); doubt != "" {
-			q.doubt = q.ending() + "; " + doubt
+			q.doubt = undecided.NodeFailureDoubt.Because("%s; %s", q.ending(), doubt)
 		}
 		// A failure that is rare, or needs no request, may still be a regression.
-		if blamed := j.Blamed(r, broker.NodeFailed); blamed != r && (q.doubt == "" || j.Baseline != "") {
+		if blamed := j.Blamed(r, broker.NodeFailed); blamed != r && (q.doubt == nil || j.Baseline != "") {
 			return blamed
 		}
 		q.unclear = q.doubt
@@ -62,7 +65,7 @@ func (j *Judge) doubtNodeFailure(ctx context.Context, r *play.Recording, recurre
 	}
 	switch {
 	case ctx.Err() != nil:
-		return "the probe ended before it could replay the node's failure"
+		return notReplayed
 	case !works:
 		return "the broker also fails without the script's requests, so its command or the machine may be to blame"
 	case !recurred:
@@ -87,9 +90,11 @@ func (j *Judge) decideTogether(ctx context.Context, witness *play.Recording) (o 
 			}
 		}
 	}
-	o = Outcome{Status: outcome.Undecided, Run: witness.Copy(), Reason: witness.Ending + "; that did not repeat reliably in replays of the batch"}
-	if o.Run.Script = scripts[len(scripts)-1]; ctx.Err() != nil {
-		o.Reason = witness.Ending + "; the probe ended before it could replay the node's failure"
+	doubt := "that did not repeat reliably in replays of the batch"
+	if ctx.Err() != nil {
+		doubt = notReplayed
 	}
+	o = Outcome{Status: outcome.Undecided, Run: witness.Copy(), Reason: undecided.NodeFailureDoubt.Because("%s; %s", witness.Ending, doubt)}
+	o.Run.Script = scripts[len(scripts)-1]
 	return o
 }

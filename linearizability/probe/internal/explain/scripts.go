@@ -166,7 +166,8 @@ func (x *Scripts) KeepUndecided(number int, o decide.Outcome) (uint64, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	own, d, err := x.create(uint64(number), o.Run)
-	if d.Result.Verdict, d.Result.Reason = verdict.Undecided, o.Reason; err == nil {
+	d.Result.Conclude(verdict.Undecided, o.Reason)
+	if err == nil {
 		err = d.WriteScript(triage.Undecided + "\n" + o.Run.Script.String())
 	}
 	return own, err

@@ -19,9 +19,10 @@ func (x *Explainer) Workload(ctx context.Context, r *reduce.Reducer, o decide.Ou
 	d := bugreport.Open(o.Run, r.Output)
 	switch own := d.Result; o.Status {
 	case outcome.Old:
-		own.Verdict, own.Reason, own.Violations = o.Verdict(), o.Reason, nil
+		own.Conclude(o.Verdict(), o.Reason)
+		own.Violations = nil
 	case outcome.Undecided:
-		own.Verdict, own.Reason = o.Verdict(), o.Reason
+		own.Conclude(o.Verdict(), o.Reason)
 	case outcome.Known, outcome.Failed:
 		if err := play.UnlessInternal(d.Guard(func() error { return x.addWorkload(ctx, r, d, o) })); err != nil {
 			return nil, err

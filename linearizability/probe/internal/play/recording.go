@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/undecided"
 )
 
 // Recording is one run of a script or a workload, with the checker's verdict on its history. Nothing changes it or
@@ -83,7 +84,7 @@ func Checked(ctx context.Context, c config.Config, played *runner.Recording) *Re
 	if checked.Verdict == verdict.Fail {
 		r.Result.Reason = checked.Violations[0].Reason
 	} else if checked.Err != nil {
-		r.Result.Reason = checked.Err.Error()
+		r.Result.Conclude(checked.Verdict, undecided.NameOf(checked.Err, undecided.ProbeIncomplete).Because("%v", checked.Err))
 	}
 	if r.Incomplete != nil {
 		r.Ending = r.Incomplete.Error()
@@ -103,6 +104,7 @@ func (r *Recording) Copy() *Recording {
 func (r *Recording) WithViolations(violations []check.Violation) *Recording {
 	c := r.Copy()
 	c.Result.Verdict, c.Result.Violations, c.Result.Reason, c.Result.Evidence = verdict.Fail, violations, violations[0].Reason, nil
+	c.Result.ReasonName = ""
 	return c
 }
 

@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Format is the version of the JSON files.
@@ -42,7 +43,9 @@ type Result struct {
 
 	Verdict verdict.Verdict `json:"verdict"`
 	// Reason is the first violation, or the cause of an undecided probe.
-	Reason     string            `json:"reason,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	// ReasonName says which kind of cause that is. "purgelab help" explains each.
+	ReasonName undecided.Name    `json:"reason_name,omitempty"`
 	Violations []check.Violation `json:"violations,omitempty"`
 	Checker    string            `json:"checker,omitempty"`
 	// Evidence is what a pass rests on, and NotJudged what the history could not show.
@@ -81,6 +84,11 @@ type Baseline struct {
 	Shared []check.Violation `json:"shared_violations,omitempty"`
 	// Comparison says how often each build showed the violation if both did, or why that is undecided.
 	Comparison string `json:"comparison,omitempty"`
+}
+
+// Conclude sets a verdict without a new violation. The reason is nil for a pass.
+func (r *Result) Conclude(v verdict.Verdict, reason *undecided.Reason) {
+	r.Verdict, r.Reason, r.ReasonName = v, reason.String(), reason.Name()
 }
 
 // Effective counts the faults that took effect, by name.

@@ -18,6 +18,7 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/model/undecided"
 )
 
 // MaxSteps bounds Exhaustive.Steps.
@@ -136,7 +137,7 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 	case errors.Is(err, play.ErrUsage):
 		e.err = err
 	default:
-		e.basis.Obstacle = e.out.Redact(err)
+		e.basis.Obstacle = undecided.NameOf(err, undecided.ProbeIncomplete).Because("%s", e.out.Redact(err))
 	}
 	replays.Close()
 	if errors.Is(e.err, play.ErrUsage) {
@@ -145,7 +146,7 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 	if n := e.reports.Unexamined(); n > 0 && ctx.Err() == nil {
 		e.out.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", n)
 	}
-	if e.tally[outcome.Failed] == 0 && e.basis.Obstacle == "" && e.err == nil && ctx.Err() == nil {
+	if e.tally[outcome.Failed] == 0 && e.basis.Obstacle == nil && e.err == nil && ctx.Err() == nil {
 		e.basis.Obstacle = e.premise.Doubt(ctx, *root, e.out)
 	}
 	return &e.summary, errors.Join(e.err, e.update(ctx.Err() != nil || e.err != nil), e.writePage())

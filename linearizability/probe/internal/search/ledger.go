@@ -2,7 +2,6 @@ package search
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/model/undecided"
 )
 
 // undecidedScript is one of the different scripts that a search lists as undecided.
@@ -110,12 +110,12 @@ func (e *exploring) likeUndecided(c *exhaustive.Case, reason string) *undecidedS
 }
 
 func (e *exploring) listUndecided(c *exhaustive.Case, o decide.Outcome) error {
-	if like := e.likeUndecided(c, o.Reason); like != nil {
+	if like := e.likeUndecided(c, o.Reason.String()); like != nil {
 		like.Similar++
 		return nil
 	}
 	number, err := e.reports.KeepUndecided(c.Number, o)
-	e.undecided = append(e.undecided, &undecidedScript{c, Undecided{Seed: number, Reason: o.Reason}})
+	e.undecided = append(e.undecided, &undecidedScript{c, newUndecided(number, o.Reason)})
 	return err
 }
 
@@ -177,11 +177,11 @@ func (e *exploring) update(unfinished bool) error {
 		r.Scopes, r.Missing = e.scripts.Scopes(), e.scripts.Missing()
 	}
 	switch b.Interrupted, b.Missing, b.Evidence = unfinished, r.Missing, r.Evidence; {
-	case unfinished || b.Obstacle != "":
+	case unfinished || b.Obstacle != nil:
 	case e.tally.Ran() <= len(e.scripts.extra) && e.Shards > 0:
-		b.Obstacle = fmt.Sprintf("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
+		b.Obstacle = undecided.EmptyShard.Because("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
 	case len(e.undecided) == decide.MaxUndecided:
-		b.Obstacle = fmt.Sprintf("the probe stopped after %d different scripts were undecided", decide.MaxUndecided)
+		b.Obstacle = undecided.TooManyScripts.Because("the probe stopped after %d different scripts were undecided", decide.MaxUndecided)
 	}
 	err := e.save(b)
 	if e.Updated != nil {

@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/undecided"
 )
 
 // makePlan plans the scripts for the broker of a survey.
@@ -33,7 +34,7 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		} else if !root.Local() {
 			e.calls.Restart = nil
 		} else if e.calls.OnlySkews && slices.Contains(o.Faults, fault.HoldCall) {
-			e.basis.Obstacle = fmt.Sprintf("the search raced its requests, but held no call: %v", powerfs.ErrUnavailable)
+			e.basis.Obstacle = undecided.NoFUSE.Because("the search raced its requests, but held no call: %v", powerfs.ErrUnavailable)
 		}
 	}
 	e.summary.Version, e.summary.Lacks = profile.Version, s.Lacks
@@ -98,7 +99,7 @@ func (e *exploring) inspectBaseline(ctx context.Context, own *adapter.Profile) e
 	for _, f := range old.Topic.Profile.Features {
 		if !own.Has(f) {
 			e.summary.Lacks = append(e.summary.Lacks, string(f))
-			e.basis.Obstacle = fmt.Sprintf("the baseline has the feature %s, but this build does not, so no script tests it; --without accepts that", f)
+			e.basis.Obstacle = undecided.FeatureMissing.Because("the baseline has the feature %s, but this build does not, so no script tests it; --without accepts that", f)
 		}
 	}
 	return nil

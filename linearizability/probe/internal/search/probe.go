@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Probe is one workload or replay that has passed through all stages.
@@ -31,8 +32,8 @@ func RunOne(ctx context.Context, c config.Config, premise *Premise) (*Probe, err
 }
 
 // MarkUndecided changes the probe's verdict, in its result and in its files.
-func (p *Probe) MarkUndecided(reason string) error {
-	p.Result.Verdict, p.Result.Reason = verdict.Undecided, reason
+func (p *Probe) MarkUndecided(reason *undecided.Reason) error {
+	p.Result.Conclude(verdict.Undecided, reason)
 	d := bugreport.Open(p.Run, p.Output)
 	d.Result = p.Result
 	return bugreport.WriteFiles(d)
@@ -48,7 +49,7 @@ func runProbe(ctx context.Context, c config.Config, premise *Premise, precedents
 	replays.Workloads = true
 	p := &Probe{Outcome: decide.NewJudge(replays, precedents).DecideOne(ctx, recording), Output: out}
 	if p.Verdict() == verdict.Pass {
-		if doubt := premise.Doubt(ctx, recording.Config, out); doubt != "" {
+		if doubt := premise.Doubt(ctx, recording.Config, out); doubt != nil {
 			p.Status, p.Reason = outcome.Undecided, doubt
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // MaxJobs bounds Sweep.Jobs.
@@ -64,8 +65,9 @@ type SweepResult struct {
 	Assumed []string `json:"assumed,omitempty"`
 	// Shard is set if the probe ran only that part of the scripts, to which Scopes then refer.
 	Shard string `json:"shard,omitempty"`
-	// Reason says why the verdict is undecided, if no element of Undecided does.
-	Reason string `json:"reason,omitempty"`
+	// Reason says why the verdict is undecided, if no element of Undecided does. ReasonName is its kind.
+	Reason     string         `json:"reason,omitempty"`
+	ReasonName undecided.Name `json:"reason_name,omitempty"`
 	// Interrupted is set if the sweep ended before its last seed and before its time limit.
 	Interrupted bool            `json:"interrupted,omitempty"`
 	Verdict     verdict.Verdict `json:"verdict"`
@@ -77,10 +79,15 @@ type SweepResult struct {
 
 // Undecided is a probe without a verdict.
 type Undecided struct {
-	Seed   uint64 `json:"seed"`
-	Reason string `json:"reason"`
+	Seed       uint64         `json:"seed"`
+	Reason     string         `json:"reason"`
+	ReasonName undecided.Name `json:"reason_name"`
 	// Similar counts the later undecided scripts of an exhaustive probe that contain this one.
 	Similar int `json:"similar,omitempty"`
+}
+
+func newUndecided(seed uint64, reason *undecided.Reason) Undecided {
+	return Undecided{Seed: seed, Reason: reason.String(), ReasonName: reason.Name()}
 }
 
 // OldFailure groups the scripts that also fail on the baseline, with the same class of violation at the same kind of read.
@@ -135,7 +142,8 @@ func (s *search) save(b outcome.Basis) error {
 	r := &s.summary
 	r.Groups, r.Known = s.explainer.Groups()
 	r.Probes, r.Passed, r.Old, r.Interrupted = s.tally.Ran(), s.tally[outcome.Passed], s.tally[outcome.Old], b.Interrupted
-	r.Verdict, r.Reason = s.tally.Verdict(b)
+	v, reason := s.tally.Verdict(b)
+	r.Verdict, r.Reason, r.ReasonName = v, reason.String(), reason.Name()
 	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return cmp.Compare(a.Seed, b.Seed) })
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {

@@ -137,7 +137,7 @@ func (s *sweeping) runSeed(ctx context.Context, _ uint64) (none struct{}, err er
 	s.summary.Version = cmp.Or(s.summary.Version, r.Version)
 	s.tally[p.Status]++
 	if p.Status == outcome.Undecided {
-		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: p.Reason})
+		s.summary.Undecided = append(s.summary.Undecided, newUndecided(seed, p.Reason))
 	}
 	if s.Finished != nil {
 		s.Finished(r)

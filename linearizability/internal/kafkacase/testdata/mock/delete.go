@@ -51,6 +51,18 @@ func deleteRecords(req *kmsg.DeleteRecordsRequest) kmsg.Response {
 	return resp
 }
 
+// deletedFrom holds the topics that have had a DeleteRecords.
+var deletedFrom = map[string]bool{}
+
+func isFirstDeletion(req kmsg.Request) bool {
+	ask, ok := req.(*kmsg.DeleteRecordsRequest)
+	if !ok || deletedFrom[ask.Topics[0].Topic] {
+		return false
+	}
+	deletedFrom[ask.Topics[0].Topic] = true
+	return true
+}
+
 // validate resolves a requested offset to the new start, or to an error code.
 func validate(p *partition, offset int64) (cutoff int64, code int16) {
 	switch {

@@ -144,8 +144,9 @@ func refusal(what string, r *reply, err error) error {
 		return err
 	}
 	return &adapter.Violation{
+		Class:   adapter.ImpossibleRefusal,
 		Promise: "a valid request is refused only for the state of the log, or for a cause that passes",
-		Reason:  fmt.Sprintf("impossible refusal: a valid %s got %v", what, err),
+		Reason:  fmt.Sprintf("%s: a valid %s got %v", adapter.ImpossibleRefusal, what, err),
 	}
 }
 

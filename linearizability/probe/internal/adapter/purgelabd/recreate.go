@@ -104,7 +104,8 @@ func (c *client) refuses(ctx context.Context, what string, req request, want op.
 		return nil
 	}
 	return &adapter.Violation{
+		Class:   adapter.TopicSurvives,
 		Promise: "nothing of a deleted topic works after the deletion",
-		Reason:  fmt.Sprintf("deleted topic survives: %s was answered %s, not %s", what, r.Code, want),
+		Reason:  fmt.Sprintf("%s: %s was answered %s, not %s", adapter.TopicSurvives, what, r.Code, want),
 	}
 }

@@ -128,7 +128,11 @@ func (c *client) register(ctx context.Context, s *session, send func(context.Con
 	}
 	s.id = r.Session
 	if _, again := c.issued.LoadOrStore(issuedSession{s.purger, s.id}, true); again {
-		return &adapter.Violation{Promise: "a session number is issued once", Reason: fmt.Sprintf("session reused: register returned %d again", s.id)}
+		return &adapter.Violation{
+			Class:   adapter.SessionReused,
+			Promise: "a session number is issued once",
+			Reason:  fmt.Sprintf("%s: register returned %d again", adapter.SessionReused, s.id),
+		}
 	}
 	return nil
 }
@@ -154,8 +158,9 @@ func (c *client) repeat(ctx context.Context, s *session) error {
 		return nil
 	}
 	return &adapter.Violation{
+		Class:   adapter.RetryNotRecognized,
 		Promise: "a retry returns the first reply and has no effect",
-		Reason:  fmt.Sprintf("retry not recognized: %s was answered %s, and its retry %s", path.Base(req.path), s.first.summary(), r.summary()),
+		Reason:  fmt.Sprintf("%s: %s was answered %s, and its retry %s", adapter.RetryNotRecognized, path.Base(req.path), s.first.summary(), r.summary()),
 	}
 }
 

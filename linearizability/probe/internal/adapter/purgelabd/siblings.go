@@ -58,8 +58,9 @@ func (c *client) purgeTopic(ctx context.Context) (reply, error) {
 	}
 	if len(r.Partitions) != c.partitions() {
 		return reply{}, &adapter.Violation{
+			Class:   adapter.IncompletePurge,
 			Promise: "a topic's purge covers every partition",
-			Reason:  fmt.Sprintf("incomplete purge: the reply lists %d of %d partitions", len(r.Partitions), c.partitions()),
+			Reason:  fmt.Sprintf("%s: the reply lists %d of %d partitions", adapter.IncompletePurge, len(r.Partitions), c.partitions()),
 		}
 	}
 	r.Position = r.Partitions[c.probed()].Position

@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Status is the outcome of a script. A script with several runs has the greatest status that one of them led to.
@@ -35,8 +36,8 @@ func (t Tally) Ran() int { return t[Passed] + t[Old] + t[Known] + t[Undecided] +
 // Basis is what a pass needs besides the outcomes.
 type Basis struct {
 	Interrupted bool
-	// Obstacle, if not empty, says why the scripts could not run as planned.
-	Obstacle string
+	// Obstacle, if not nil, says why the scripts could not run as planned.
+	Obstacle *undecided.Reason
 	// Missing names the required scripts that are not decided.
 	Missing []string
 	// Evidence is what the right replies of all scripts show. It is nil for workloads, each of which needs its own.
@@ -50,31 +51,32 @@ type Basis struct {
 // shownMissing bounds the required scripts that a reason names.
 const shownMissing = 3
 
-// Verdict returns the verdict so far. The reason is empty if the outcomes or an interrupt explain it.
-func (t Tally) Verdict(b Basis) (_ verdict.Verdict, reason string) {
+// Verdict returns the verdict so far. The reason is nil if the outcomes or an interrupt explain it.
+func (t Tally) Verdict(b Basis) (_ verdict.Verdict, reason *undecided.Reason) {
 	switch {
 	case t[Failed] > 0:
-		return verdict.Fail, ""
-	case b.Interrupted || b.Obstacle != "":
+		return verdict.Fail, nil
+	case b.Interrupted || b.Obstacle != nil:
 		reason = b.Obstacle
 	case len(b.Missing) > 0:
-		reason = "a pass needs these scripts, which were not decided: " + strings.Join(b.Missing[:min(len(b.Missing), shownMissing)], "; ")
+		names := strings.Join(b.Missing[:min(len(b.Missing), shownMissing)], "; ")
 		if len(b.Missing) > shownMissing {
-			reason += fmt.Sprintf("; and %d more", len(b.Missing)-shownMissing)
+			names += fmt.Sprintf("; and %d more", len(b.Missing)-shownMissing)
 		}
+		reason = undecided.RequiredScripts.Because("a pass needs these scripts, which were not decided: %s", names)
 	case t[Undecided] > 0:
 	case b.Evidence == nil && t.Ran() > 0:
-		return verdict.Pass, ""
+		return verdict.Pass, nil
 	case t[Passed] == 0:
-		reason = "no script passed"
+		reason = undecided.NoScriptPassed.Because("no script passed")
 	case b.Evidence.Messages == 0:
-		reason = "no message was read back"
+		reason = undecided.NoMessageRead.Because("no message was read back")
 	case b.OnlyCompacted && b.Evidence.Expiries == 0:
-		reason = "no reply shows that the cleaner removed a message"
+		reason = undecided.CompactionNotSeen.Because("no reply shows that the cleaner removed a message")
 	case b.Evidence.PurgesSeen == 0 && !b.Retention && !b.OnlyCompacted:
-		reason = "no reply shows that a purge took effect"
+		reason = undecided.NoPurgeEffect.Because("no reply shows that a purge took effect")
 	default:
-		return verdict.Pass, ""
+		return verdict.Pass, nil
 	}
 	return verdict.Undecided, reason
 }

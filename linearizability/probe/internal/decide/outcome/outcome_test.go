@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 func TestVerdictSaysWhatAPassLacks(t *testing.T) {
@@ -17,8 +18,25 @@ func TestVerdictSaysWhatAPassLacks(t *testing.T) {
 		"": {Interrupted: true},
 	} {
 		v, reason := Tally{Passed: 9}.Verdict(b)
-		require.Equal(t, []any{verdict.Undecided, want}, []any{v, reason})
+		require.Equal(t, []any{verdict.Undecided, want}, []any{v, reason.String()})
 	}
 	v, reason := Tally{Old: 9}.Verdict(Basis{Evidence: &check.Evidence{Messages: 1, PurgesSeen: 1}})
-	require.Equal(t, []any{verdict.Undecided, "no script passed"}, []any{v, reason})
+	require.Equal(t, []any{verdict.Undecided, "no script passed"}, []any{v, reason.String()})
+}
+
+func TestVerdictNamesItsReason(t *testing.T) {
+	read := &check.Evidence{Messages: 1}
+	for want, c := range map[undecided.Name]struct {
+		Tally
+		Basis
+	}{
+		undecided.RequiredScripts:   {Tally{Passed: 1}, Basis{Missing: []string{"a"}}},
+		undecided.NoScriptPassed:    {Tally{Old: 1}, Basis{Evidence: read}},
+		undecided.NoMessageRead:     {Tally{Passed: 1}, Basis{Evidence: &check.Evidence{}}},
+		undecided.CompactionNotSeen: {Tally{Passed: 1}, Basis{Evidence: read, OnlyCompacted: true}},
+		undecided.NoPurgeEffect:     {Tally{Passed: 1}, Basis{Evidence: read}},
+	} {
+		_, reason := c.Verdict(c.Basis)
+		require.Equal(t, want, reason.Name())
+	}
 }

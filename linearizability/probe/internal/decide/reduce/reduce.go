@@ -108,7 +108,7 @@ func Suspects(r *play.Recording) (all []*Suspect) {
 
 // HasScript reports whether a script can show the violation. That of a workload does not measure the disk.
 func (s *Suspect) HasScript() bool {
-	return s.Run.InSearch || s.Run.History != nil && s.Violation.Promise != runner.FreedPromise
+	return s.Run.InSearch || s.Run.History != nil && s.Violation.Class != runner.SpaceNotFreed
 }
 
 // CanShrink reports whether Shrink takes a suspect.

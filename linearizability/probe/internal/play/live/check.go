@@ -3,7 +3,6 @@ package live
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,14 +15,20 @@ import (
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // Decide checks the history and sets the verdict.
 func (p *Probe) Decide(ctx context.Context) {
 	err := p.Guard(func() error { return p.decide(ctx) })
 	if r := p.Result; err != nil && (r.Verdict != verdict.Fail || len(r.Violations) == 0) {
-		r.Verdict, r.Reason, r.Evidence = verdict.Undecided, p.Redact(err), nil
+		p.leaveUndecided(err)
+		r.Evidence = nil
 	}
+}
+
+func (p *Probe) leaveUndecided(err error) {
+	p.Result.Conclude(verdict.Undecided, undecided.NameOf(err, undecided.ProbeIncomplete).Because("%s", p.Redact(err)))
 }
 
 func (p *Probe) decide(ctx context.Context) error {
@@ -51,8 +56,8 @@ func (p *Probe) decide(ctx context.Context) error {
 	}
 	r.Evidence = o.Report.Evidence
 	switch cause := p.whyUndecided(); {
-	case cause != "" && p.Incomplete == nil && ctx.Err() == nil:
-		return errors.New(cause)
+	case cause != nil && p.Incomplete == nil && ctx.Err() == nil:
+		return cause
 	case o.Err != nil && p.Incomplete == nil && o.Report.Total.Property == contract.AvailabilityProperty && p.Recording.Health.LastFaultFree != nil:
 		return fmt.Errorf("%w; the last error: %s", o.Err, excerpt.Message(p.Redact(p.Recording.Health.LastFaultFree)))
 	}
@@ -72,32 +77,33 @@ func (p *Probe) loadHistory() (err error) {
 	return err
 }
 
-// whyUndecided says why a complete history without a violation proves nothing, or returns "".
-func (p *Probe) whyUndecided() string {
+// whyUndecided says why a complete history without a violation proves nothing, or returns nil.
+func (p *Probe) whyUndecided() *undecided.Reason {
 	faults, evidence, missing := p.Result.Faults, p.Result.Evidence, p.missingFaults()
 	exit := slices.IndexFunc(faults, func(f fault.Event) bool { return f.Fault == fault.Exit })
 	// The purges of a script may be meant to remove nothing, or be refused.
 	purges := !p.Topic.Profile.RefusesPurges && p.Script == nil
 	switch {
 	case exit >= 0:
-		return faults[exit].Detail
+		return undecided.NodeFailureDoubt.Because("%s", faults[exit].Detail)
 	case p.doubt.Load() != nil:
-		return (*p.doubt.Load()).Error()
+		return undecided.RequestNotChecked.Because("%v", *p.doubt.Load())
 	case p.Result.Purges == 0 && purges:
-		return "the broker acknowledged no purge; the notes in " + result.HistoryFile + " have its errors"
+		return undecided.NoPurge.Because("the broker acknowledged no purge; the notes in %s have its errors", result.HistoryFile)
 	case len(missing) > 0 && p.Script != nil:
-		return "these faults of the script had no effect: " + fault.WithRemedies(missing)
+		return undecided.FaultHadNoEffect.Because("these faults of the script had no effect: %s", fault.WithRemedies(missing))
 	case len(missing) > 0:
-		return fmt.Sprintf("these faults never took effect, although the workload ran up to %s beyond --duration: %s", p.overtime.Round(time.Second), fault.WithRemedies(missing))
+		return undecided.FaultHadNoEffect.Because("these faults never took effect, although the workload ran up to %s beyond --duration: %s",
+			p.overtime.Round(time.Second), fault.WithRemedies(missing))
 	// A history file may pass without this evidence. A probe may not, because it reads the live
 	// messages after a purge each time that it lets the broker settle.
 	case evidence != nil && evidence.Messages == 0 && !p.InSearch:
-		return "no message was read back"
+		return undecided.NoMessageRead.Because("no message was read back")
 	case evidence != nil && evidence.Expiries == 0 && p.Topic.Profile.RefusesPurges && p.Script == nil:
-		return "the topic takes no purge, and no reply shows that it was compacted; raise --duration"
+		return undecided.CompactionNotSeen.Because("the topic takes no purge, and no reply shows that it was compacted; raise --duration")
 	case evidence != nil && evidence.PurgesSeen == 0 && purges && !p.Topic.Contract.AllowsRetention():
 		// With retention allowed, no removal could be attributed to a purge.
-		return "no reply shows that a purge took effect"
+		return undecided.NoPurgeEffect.Because("no reply shows that a purge took effect")
 	}
-	return ""
+	return nil
 }

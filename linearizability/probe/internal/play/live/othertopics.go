@@ -59,7 +59,7 @@ func (p *Probe) recordTopics(ctx context.Context, nodes *Deployment) (err error)
 			p.elsewhere = append(p.elsewhere, v)
 		}
 		if err == nil && other.Result.Verdict == verdict.Undecided {
-			err = fmt.Errorf("on %s, %w", name, cmp.Or(other.Incomplete, errors.New(other.Result.Reason)))
+			err = fmt.Errorf("on %s, %w", name, cmp.Or[error](other.Incomplete, other.Result.ReasonName.Because("%s", other.Result.Reason)))
 		}
 	}
 	return err

@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/model/undecided"
 )
 
 // Premise is what the faults of a disk assume: that the broker keeps its state in the data directories. A broker that keeps
@@ -28,13 +29,13 @@ type Premise struct {
 	err  error
 }
 
-// Doubt says why a probe with the options c must not pass, or returns "".
-func (m *Premise) Doubt(ctx context.Context, c config.Config, out *play.Output) string {
+// Doubt says why a probe with the options c must not pass, or returns nil.
+func (m *Premise) Doubt(ctx context.Context, c config.Config, out *play.Output) *undecided.Reason {
 	f := fault.First(c.Faults, func(f *fault.Fault) bool {
 		return f.Needs&fault.DataDirectory != 0 && !f.KeepsData && (!f.AtCall || c.Store == "")
 	})
 	if f == nil || !c.Local() || !userPlacesData(&c) {
-		return ""
+		return nil
 	}
 	m.once.Do(func() {
 		out.Say("checking that the broker keeps its state in its data directory")
@@ -45,13 +46,13 @@ func (m *Premise) Doubt(ctx context.Context, c config.Config, out *play.Output) 
 	})
 	switch {
 	case m.err != nil:
-		return fmt.Sprintf("the fault %s may not reach the broker's state, because the broker did not work when its data directory "+
+		return undecided.FaultMissesState.Because("the fault %s may not reach the broker's state, because the broker did not work when its data directory "+
 			"was replaced by an earlier copy; make it keep all its state in {data}: %s", f.Name, out.Redact(m.err))
 	case m.part != "":
-		return fmt.Sprintf("the fault %s does not reach the broker's %s, which survive when its data directory is replaced by "+
+		return undecided.FaultMissesState.Because("the fault %s does not reach the broker's %s, which survive when its data directory is replaced by "+
 			"an earlier copy; make it keep them in {data}, or leave out the faults of the disk", f.Name, m.part)
 	}
-	return ""
+	return nil
 }
 
 // userPlacesData reports whether the user, and not the probe, decides where the nodes keep their state.

@@ -22,7 +22,6 @@ import (
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/verdict"
 )
 
 // Probe is one run of a workload or a script on a new topic.
@@ -120,7 +119,8 @@ func (p *Probe) whereLogsAre() string {
 
 // Abandon leaves a probe that could not run undecided, and returns it.
 func (p *Probe) Abandon(err error) *Probe {
-	p.Incomplete, p.Result.Verdict, p.Result.Reason = err, verdict.Undecided, p.Redact(err)
+	p.Incomplete = err
+	p.leaveUndecided(err)
 	p.Retain(play.Logs{})
 	return p
 }

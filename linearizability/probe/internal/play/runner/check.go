@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // checkTimeout bounds the check of one partition's history.
@@ -49,10 +50,11 @@ func Check(ctx context.Context, r Observations) (o Checked) {
 			o.Report = *report
 		}
 	}
-	undecided := o.Report.Total.Reason
+	open := o.Report.Total                                           // the result that says why the history is undecided
 	for _, partition := range slices.Backward(o.Report.Partitions) { // one for each creation of the topic
-		if o.Violations = slices.Concat(partition.Violations, o.Violations); partition.Verdict == verdict.Undecided {
-			undecided = cmp.Or(partition.Reason, undecided)
+		o.Violations = slices.Concat(partition.Violations, o.Violations)
+		if partition.Verdict == verdict.Undecided && partition.Reason != "" {
+			open = partition.Result
 		}
 	}
 	if v, ok := errors.AsType[*adapter.Violation](r.Incomplete); ok {
@@ -66,10 +68,10 @@ func Check(ctx context.Context, r Observations) (o Checked) {
 		o.Verdict = verdict.Fail
 		return o
 	case ctx.Err() != nil:
-		o.Err = errors.New("interrupted")
+		o.Err = undecided.Interrupted.Because("interrupted")
 	case o.Err != nil:
 	case o.Report.Total.Verdict != verdict.Pass:
-		o.Err = errors.New(cmp.Or(undecided, "the probe recorded no request"))
+		o.Err = cmp.Or(open.ReasonName, undecided.ProbeIncomplete).Because("%s", cmp.Or(open.Reason, "the probe recorded no request"))
 	default:
 		o.Verdict = verdict.Pass
 		return o

@@ -10,13 +10,14 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/broker"
 )
 
 // sizeInterval is the time between two measurements of the data directories.
 const sizeInterval = 50 * time.Millisecond
 
-// FreedPromise is the guarantee that CheckSpace checks.
-const FreedPromise = "a purge frees the disk space of its messages within --max-free-delay"
+// SpaceNotFreed is the class of the violation that CheckSpace returns.
+const SpaceNotFreed broker.Class = "disk space not freed"
 
 // CheckSpace returns an adapter.Violation if a node keeps the space of purged messages for longer than a limit. The
 // history must have ended.
@@ -34,7 +35,10 @@ func (s *Session) CheckSpace(ctx context.Context, limit time.Duration) error {
 	case grown == 0:
 		return fmt.Errorf("--max-free-delay could not be checked: no data directory grew by half of the %s that were appended", result.Kibibytes(space.Appended))
 	case kept != "":
-		return &adapter.Violation{Promise: FreedPromise, Reason: fmt.Sprintf("disk space not freed: %s freed less than half of the purged bytes within %s; %s", kept, limit, space)}
+		return &adapter.Violation{
+			Class: SpaceNotFreed, Promise: "a purge frees the disk space of its messages within --max-free-delay",
+			Reason: fmt.Sprintf("%s: %s freed less than half of the purged bytes within %s; %s", SpaceNotFreed, kept, limit, space),
+		}
 	}
 	return nil
 }

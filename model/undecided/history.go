@@ -1,13 +1,6 @@
-// Package undecided names the reasons for which a history neither passes nor fails.
-//
-// A reason can be made only from a name, and the name is the heading of its entry in docs/reference/undecided.md.
-// To add a reason, add a constant here, and an entry with an example there.
 package undecided
 
-import "fmt"
-
-// Name is what the reasons of one kind have in common.
-type Name string
+// docs/reference/undecided.md has the entries of this file.
 
 // The history records too little.
 const (
@@ -79,30 +72,3 @@ const (
 	CheckersDisagree   Name = "checkers disagree"
 	InternalError      Name = "internal error"
 )
-
-// Reason says why one history is undecided. A nil Reason means that nothing prevents a verdict.
-type Reason struct {
-	name Name
-	text string
-}
-
-// Because returns a reason with this name, and with a text about one history.
-func (n Name) Because(format string, args ...any) *Reason {
-	return &Reason{n, fmt.Sprintf(format, args...)}
-}
-
-// Name returns "" for a nil reason.
-func (r *Reason) Name() Name {
-	if r == nil {
-		return ""
-	}
-	return r.name
-}
-
-// String returns the text without the name, or "" for a nil reason.
-func (r *Reason) String() string {
-	if r == nil {
-		return ""
-	}
-	return r.text
-}
