@@ -106,8 +106,9 @@ func sourceFiles(t testing.TB, pattern string) (files []string) {
 	matches, err := filepath.Glob(pattern)
 	require.NoError(t, err)
 	for _, match := range matches {
-		require.NoError(t, filepath.WalkDir(match, func(name string, _ fs.DirEntry, err error) error {
-			if strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
+		require.NoError(t, filepath.WalkDir(match, func(name string, entry fs.DirEntry, err error) error {
+			source := strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
+			if err == nil && (source || name == match && !entry.IsDir()) {
 				files = append(files, name)
 			}
 			return err
