@@ -105,6 +105,11 @@ func TestLogThatRollsMustUnlinkTwoSegments(t *testing.T) {
 	require.Equal(t, play.VerdictUndecided, report.Verdict, report.String())
 	require.Contains(t, report.Undecided[0], "no removal has unlinked two segments")
 
+	// The run that lists a failure must already name the reason for which the job with that list is undecided.
+	report = runOnSegments(t, vectors.DeleteRecordsSuite, "20000 sorts-as-text")
+	require.Equal(t, play.VerdictFail, report.Verdict, report.String())
+	require.Contains(t, report.ReasonNames, client.TooFewSegments)
+
 	// Twelve of these segments are too large, and three are too few.
 	report = runOnSegments(t, vectors.DeleteRecordsSuite, "1000000 frees keeps-two-more")
 	require.Equal(t, play.VerdictPass, report.Verdict, report.String())

@@ -138,7 +138,7 @@ func (s *schedule) logOfSegmentCase(ctx context.Context, number int) *fill.Segme
 		return nil
 	}
 	fillSegments := func(segments int) *fill.Segments {
-		s.newProgress(fmt.Sprintf("filling %d segments", segments), 1).step()
+		s.newProgress(fmt.Sprintf("prefill of %d segments", segments), 1).step()
 		return s.Fill(ctx, s.workers[0].source.(*inject.Directory), segments)
 	}
 	if s.fewSegments == nil {
@@ -175,18 +175,9 @@ func (s *schedule) mostOf(count func(*caseResult) int) (most int) {
 	return most
 }
 
-// segmentCaseHasFailed reports whether one of these cases has a new failure.
-func (s *schedule) segmentCaseHasFailed() bool {
-	for i, c := range s.cases {
-		if c.segments > 0 && slices.ContainsFunc(s.results[i].failures, s.options.isNew) {
-			return true
-		}
-	}
-	return false
-}
-
 // addSegments says how many segments the runs have reached in a log that rolls. Too few leave it undecided, unless the
-// user has left out some of these cases.
+// user has left out some of these cases. It says so beside any failures, so that the run which lists those has the reasons of the
+// job that accepts them.
 func (r *Outcome) addSegments(s *schedule) {
 	if r.NeverRolled && !s.Rolls {
 		return
@@ -198,8 +189,6 @@ func (r *Outcome) addSegments(s *schedule) {
 	}
 	var summary, advice string
 	switch {
-	case s.segmentCaseHasFailed():
-		return
 	case r.SegmentsRead < minSegments:
 		summary, advice = "no recovery has read three segments", "configure a fixed size or count, or raise --segment-limit"
 	case r.SegmentsUnlinked < minUnlinked:
