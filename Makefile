@@ -89,7 +89,7 @@ dist: ## archives of the programs, the manual and the sources for PLATFORMS, wit
 tools: build ## find Java and TLC, and fetch TLC if it is missing
 	@$(BIN) tools
 
-demo: tools ## proofs, models, fault-injected runs, traces and broker recordings, in under a minute
+demo: tools ## proofs, models, fault-injected runs, traces and broker recordings
 	$(BIN) demo --out $(OUT)/demo
 
 # Package internal/suite assigns each test to a suite. Many tests wait for servers, so two more

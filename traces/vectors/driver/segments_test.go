@@ -100,14 +100,14 @@ func TestPurgeRemovesTheFilling(t *testing.T) {
 
 	o.FullDisk, o.FailFast = false, true
 	report = runCommand(t, stored(t, "purge-017"), o, pythonLog(t, "segments.py", "2048 purges purges-last-segment")...)
-	require.Contains(t, report.String(), "  expected  nothing of the filling\n")
+	require.Contains(t, report.String(), "  expected  nothing of the prefill\n")
 }
 
 func TestFailuresOfTheFillingCount(t *testing.T) {
 	require.Equal(t, []vectors.Guarantee{vectors.Opens}, violated(runSegmentLog(t, "002", "65536 exits-at-roll")))
 	report := runSegmentLog(t, "002", "65536 cuts-long-records")
 	require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
-	require.Contains(t, report.String(), "of the filling")
+	require.Contains(t, report.String(), "of the prefill")
 }
 
 func TestPassSaysThatNoSegmentHasRolled(t *testing.T) {

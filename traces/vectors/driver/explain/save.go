@@ -133,7 +133,7 @@ func instructions(f play.Failure, split int, private string) []string {
 	if filled := f.Variant.Filling; filled != nil {
 		add("The files and the requests have the log's own offsets, which are %d higher until a purge.", filled.End())
 		if filled.IsSaved() && split > 0 {
-			add("The requests in before.jsonl begin on a log that already has most of the filling.")
+			add("The requests in before.jsonl begin on a log that already has most of the prefill.")
 		}
 	}
 	return lines

@@ -14,7 +14,7 @@ import (
 
 // ErrUnpurged ends a run whose log has the offsets of the filling after a purge was sent, and no message of the case.
 // The case cannot tell that from a purged log.
-var ErrUnpurged = errors.New("the log still has its filling")
+var ErrUnpurged = errors.New("the log still has its prefill")
 
 // A shift wraps the driver's disk for one run. It creates the log with a filling, and hides that from the case, which
 // counts its offsets and its ops from the end of the filling.
@@ -144,9 +144,9 @@ func (s *shift) withoutFilling(v adapter.View) (*adapter.View, error) {
 	if s.deleting || s.purging {
 		bounds.MaxStart = filled
 	}
-	found := fmt.Sprintf("start %d, end %d and %d messages, counted with the filling", start, end, len(v.Messages))
+	found := fmt.Sprintf("start %d, end %d and %d messages, counted with the prefill", start, end, len(v.Messages))
 	if symptom := bounds.Check(judge.View{Start: min(start, filled), End: min(end, filled), Messages: ofFilling}); symptom != "" {
-		expected := fmt.Sprintf("the offsets %d to %d of the filling", s.filling.maxStart(), filled-1)
+		expected := fmt.Sprintf("the offsets %d to %d of the prefill", s.filling.maxStart(), filled-1)
 		return nil, &judge.Violation{Guarantee: vectors.Messages, Symptom: symptom, Expected: expected, Found: found}
 	}
 	if s.purging && end == filled {
@@ -161,7 +161,7 @@ func (s *shift) withoutFilling(v adapter.View) (*adapter.View, error) {
 
 // unpurged returns the error for a view that has the filling after a purge was sent.
 func (s *shift) unpurged(found string) error {
-	const expected = "nothing of the filling"
+	const expected = "nothing of the prefill"
 	switch {
 	case s.purgeCheckpointed, s.purged && !s.crashed:
 		return &judge.Violation{Guarantee: vectors.Messages, Symptom: judge.MessageForbidden, Expected: expected, Found: found}

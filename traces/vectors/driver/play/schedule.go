@@ -169,7 +169,7 @@ func (s *schedule) examine(ctx context.Context, how func(context.Context, *injec
 	if !onDisk || s.undecided.Load() > 0 {
 		return false
 	}
-	s.newProgress("filling a segment", 1).step()
+	s.newProgress("prefill of a segment", 1).step()
 	s.Examination = how(ctx, dir, s.cases[0].Suite, cmp.Or(s.options.SegmentLimit, fill.DefaultSegmentLimit))
 	return !s.NeedsLarger
 }
