@@ -120,7 +120,10 @@ func TestInputDirectoryOfAnEarlierRevision(t *testing.T) {
 	require.NoError(t, err)
 	history, trace := fileText(t, run.HistoryFile), fileText(t, run.TraceFile)
 	require.NoError(t, os.Rename(run.PlanFile, record.Settings.Faults))
-	outputOf(t, exitPass, strings.TrimPrefix(record.Replay, "purgelab ")+" --out .")
+	replay := strings.TrimPrefix(record.Replay, "purgelab ") + " --out ."
+	outputOf(t, exitUsage, replay) // the files have no checksum
+	require.Equal(t, history, fileText(t, run.HistoryFile))
+	outputOf(t, exitPass, replay+" --force")
 	const contract = `{"process":"nemesis","type":"info","f":"contract","value":{"semantics":"restart"},"time":0}` + "\n"
 	require.Equal(t, history+contract, fileText(t, run.HistoryFile))
 	// The run stores no bookmark, which version 2 of the trace reports as -1.

@@ -16,7 +16,7 @@ import (
 const maxClause = 160
 
 // predicate matches the text of a violation that begins with a verb, whose subject is the replica.
-var predicate = regexp.MustCompile(`^(would|lost|has|is|sent|[a-z]+ed) `)
+var predicate = regexp.MustCompile(`^(would|lost|has|is|sent|[a-z]+ed)( |:|$)`)
 
 // unclosedRemark matches the beginning of a remark in parentheses whose end has been cut off.
 var unclosedRemark = regexp.MustCompile(` \([^)]*$`)
@@ -50,6 +50,10 @@ func finding(v *report.Violation, seen *invariant.Violation) string {
 	what := strings.TrimPrefix(strings.TrimPrefix(seen.Text, "after "+seen.Trial+" at this point: "), "it ")
 	if before, _, found := strings.Cut(what, seen.Error); found && before != "" {
 		what = before
+	} else if cause, own := strings.CutPrefix(what, fmt.Sprintf("replica %d: ", seen.Replica)); own && v.Lost == nil {
+		what = "stopped: " + cause
+	} else if own { // the lost write says more than the error
+		what = "stopped"
 	} else if seen.Error != "" { // the text is the error itself, whose causes follow a colon
 		what, _, _ = strings.Cut(what, ": ")
 	}

@@ -35,6 +35,8 @@ func TestFindingIsOneClause(t *testing.T) {
 	trial := invariant.Violation{Replica: 1, Trial: "a power loss", Error: failure, Text: "after a power loss at this point: would not recover: " + failure}
 	const wrapped = "it would not recover from its shutdown: journal: entries 4 to 5"
 	shutdown := invariant.Violation{Replica: 2, Trial: "a power loss", Error: wrapped, Text: "after a power loss at this point: " + wrapped}
+	const own = "replica 1: engine: open: corrupt"
+	stopped := invariant.Violation{Replica: 1, Trial: "a seal", Error: own, Text: "after a seal at this point: " + own}
 	lost := &report.LostWrites{Writes: []report.LostWrite{{Text: "the removal of x"}}}
 	for _, c := range []struct {
 		seen invariant.Violation
@@ -42,6 +44,8 @@ func TestFindingIsOneClause(t *testing.T) {
 		want string
 	}{
 		{trial, nil, "after a power loss, replica 1 would not recover"},
+		{stopped, nil, "after a seal, replica 1 stopped: engine: open: corrupt"},
+		{stopped, lost, "replica 1 stopped, because its disk had lost the removal of x"},
 		{trial, lost, "replica 1 would not recover, because its disk had lost the removal of x"},
 		{invariant.Violation{Replica: 2, Text: "its log does not count (readable; ends at op 4)"}, nil, "on replica 2, its log does not count"},
 		{shutdown, lost, "replica 2 would not recover from its shutdown, because its disk had lost the removal of x"},

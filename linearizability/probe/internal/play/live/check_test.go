@@ -14,5 +14,5 @@ import (
 func TestRetentionDoesNotStandInForAPurge(t *testing.T) {
 	p := New(config.Config{})
 	p.Result.Purges, p.Result.Evidence = 8, &check.Evidence{Messages: 5, Expiries: 5}
-	require.Equal(t, "no reply shows that a purge took effect", p.whyUndecided())
+	require.Equal(t, "no reply shows that a purge took effect", p.whyUndecided().String())
 }
