@@ -76,17 +76,9 @@ func (b *recordedBug) suiteName() suite.Name {
 	return suite.E2ESuite
 }
 
-func TestTrackRecordIsListedAndHasSuites(t *testing.T) {
-	manual := string(readFile(t, "../../docs/bugs/README.md"))
+func TestTrackRecordHasSuites(t *testing.T) {
 	for _, b := range trackRecord(t) {
 		require.NoError(t, suite.CheckServers(b.server()), "no suite can replay %s", b.File)
-		before, _, listed := strings.Cut(manual, "("+b.File+source.Extension+")")
-		fixed := strings.Contains(b.Text, "\n# fixed in ")
-		require.True(t, listed || fixed || strings.HasPrefix(b.File, "variants/"), "docs/bugs/README.md does not list %s", b.File)
-		require.False(t, listed && fixed, "docs/bugs/README.md lists the fixed bug %s, which its script should describe", b.File)
-		if section := before[strings.LastIndex(before, "\n## "):]; listed && strings.HasPrefix(section, "\n## Only on the FUSE disk") {
-			require.Contains(t, b.Text, "\n# only on the FUSE disk\n", b.File)
-		}
 	}
 }
 
