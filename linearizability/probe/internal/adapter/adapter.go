@@ -101,6 +101,8 @@ type Config struct {
 	// Faults is set if faults are injected, Stops if they may end a process, and Power if they
 	// include a failing disk. An adapter then configures the broker to fsync before it acknowledges.
 	Faults, Stops, Power bool
+	// Crashes is set if a fault may kill a node.
+	Crashes bool
 	// Sequential is set if no request races another or a fault, and no fault holds a request back.
 	Sequential bool
 	// Races is set for a script whose requests overlap, so that its clients must share no connection or process.
@@ -257,6 +259,13 @@ type Applying interface {
 	// AwaitPurges returns when all nodes have applied the purges that were acknowledged by that time.
 	// It returns errors.ErrUnsupported if the probe should wait for a fixed time instead.
 	AwaitPurges(ctx context.Context, acknowledged time.Time) error
+}
+
+// Flushing is a Broker that promises to keep a write over a stop of all its nodes only once each has stored it. A script
+// waits for that before such a fault.
+type Flushing interface {
+	// Flushed reports whether that holds for every acknowledged write. No write is in flight during the call.
+	Flushed(context.Context) (bool, error)
 }
 
 // Lagging is a Client that can tell whether the consumers have caught up, without consuming a

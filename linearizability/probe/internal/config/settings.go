@@ -71,6 +71,7 @@ func (o *Config) AdapterConfig() adapter.Config {
 		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.configuresNodes(), Timeout: o.Timeout,
 		Faults:     len(o.Faults) > 0,
 		Stops:      fault.First(o.Faults, func(f *fault.Fault) bool { return f.Stops }) != nil,
+		Crashes:    fault.First(o.Faults, func(f *fault.Fault) bool { return f.Crashes }) != nil,
 		Power:      fault.First(o.Faults, func(f *fault.Fault) bool { return f.Needs&fault.Disk != 0 && !f.Holds }) != nil,
 		Sequential: o.Script != nil && o.Script.Sequential(),
 		Races:      o.Script != nil && o.Script.Clients() > 1, MayLowerLimit: o.Script != nil && o.Script.MayLowerLimit(),

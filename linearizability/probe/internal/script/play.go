@@ -324,6 +324,11 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 				return err
 			}
 		}
+		if last.Role == fault.All && last.Fault().Stops && to-from == 1 {
+			if err := p.player.AwaitFlush(ctx); err != nil {
+				return err
+			}
+		}
 		victims = p.Nemesis.Choose(ctx, last.Role)
 		if len(victims) == 1 && p.Nodes > 1 {
 			p.played[to-1].Leads = p.player.LedBy(ctx, victims[0])

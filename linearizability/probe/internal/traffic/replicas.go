@@ -81,6 +81,21 @@ func (s *settling) compareReplicas(ctx context.Context) error {
 	return v
 }
 
+// AwaitFlush waits until the acknowledged writes survive a stop of all nodes, if the broker needs time for that. No fault may
+// be active. Replicas that stay behind are left to compareReplicas.
+func (p *Player) AwaitFlush(ctx context.Context) error {
+	b, ok := p.broker.(adapter.Flushing)
+	if !ok {
+		return nil
+	}
+	return p.waitOf(max(p.options.SettleTimeout, p.profile.ReplicaLag)).until(ctx, func() (bool, error) {
+		ctx, cancel := p.period.limit(ctx)
+		defer cancel()
+		flushed, _ := b.Flushed(ctx) // the reads after the fault record any lasting error
+		return flushed, nil
+	})
+}
+
 // purgesApart reports whether the topic has replicas that may each apply a purge at another time.
 func (s *settling) purgesApart() bool {
 	return s.options.Replicas > 1 && s.profile.Contract().AllowsLatePurges()

@@ -75,7 +75,7 @@ func (c *client) awaitTopic(ctx context.Context) error {
 		switch status := adapter.Status(err); {
 		case err == nil:
 			node++
-		case status == http.StatusNotFound || status == http.StatusGatewayTimeout:
+		case status == http.StatusNotFound || status == http.StatusGatewayTimeout || errorCode(err) == notAccepted:
 			time.Sleep(lookAgainPause)
 		default:
 			return err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,7 +17,7 @@ import (
 
 // Target probes Apache Iggy.
 var Target = adapter.Target{
-	Name: "iggy", Nodes: []int{1, 3}, Settings: []adapter.Setting{removal}, Check: check, Search: search,
+	Name: "iggy", Nodes: []int{1, 3}, Settings: settings, Check: check, Search: search,
 	Launch: launch, Open: open, Pool: newPool,
 }
 
@@ -40,6 +39,8 @@ type broker struct {
 	filled atomic.Bool
 	// segments is nil unless the probe uses DeleteSegments.
 	segments *segments
+	// options are those of the topic. They depend on the server's version.
+	options map[string]string
 }
 
 // session holds what the clients of one server share, such as the access token: a login is slow by design.
@@ -49,6 +50,8 @@ type session struct {
 
 	mu    sync.Mutex
 	token string
+	// refused is set if a node has answered with 401 since the token was last checked.
+	refused atomic.Bool
 }
 
 func newSession(shared bool) *session {
@@ -72,7 +75,8 @@ func (s *session) open(config adapter.Config) (adapter.Broker, error) {
 func (b *broker) Connect(ctx context.Context, _ int) (adapter.Client, error) { return b.connect(ctx) }
 
 // connect returns a client, after logging in unless the last access token is still valid. A restart of a
-// single server invalidates the token.
+// single server invalidates the token. In a cluster, connect checks it only after a refusal: the check waits for the
+// metadata's election, so after a restart no request would be as early as those of a real client.
 func (b *broker) connect(ctx context.Context) (*client, error) {
 	c := &client{broker: b, topic: topicPath(b.Topic, b.Topic)}
 	for _, addr := range b.Addrs {
@@ -86,7 +90,8 @@ func (b *broker) connect(ctx context.Context) (*client, error) {
 	c.bearer = b.token
 	b.mu.Unlock()
 	var err error
-	if c.bearer != "" {
+	checks := len(b.Addrs) == 1 || b.refused.Load()
+	if c.bearer != "" && checks {
 		err = c.call(ctx, http.MethodGet, c.topic, nil, nil)
 	}
 	if c.bearer == "" || adapter.Status(err) == http.StatusUnauthorized {
@@ -95,6 +100,9 @@ func (b *broker) connect(ctx context.Context) (*client, error) {
 	if err != nil && adapter.Status(err) != http.StatusNotFound {
 		c.Close()
 		return nil, err
+	}
+	if checks {
+		b.refused.Store(false)
 	}
 	return c, nil
 }
@@ -129,11 +137,35 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	}
 	defer c.Close()
 	p, err := c.createStream(ctx)
-	if err == nil && (b.shared || len(b.Addrs) > 1) {
-		err = c.awaitTopic(ctx)
-		c.guessFirstPrimary(ctx)
+	if err == nil {
+		err = c.awaitCreation(ctx)
 	}
 	return p, err
+}
+
+// awaitCreation waits until a new topic serves requests. A single server that is otherwise idle needs no wait.
+func (c *client) awaitCreation(ctx context.Context) error {
+	if !c.shared && len(c.nodes) == 1 {
+		return nil
+	}
+	defer c.guessFirstPrimary(ctx)
+	return c.awaitTopic(ctx)
+}
+
+// recreate deletes the topic and creates it again.
+func (c *client) recreate(ctx context.Context) error {
+	if s := c.segments; s != nil {
+		defer s.restart()()
+	}
+	c.renewSession(ctx)
+	if err := c.call(ctx, http.MethodDelete, c.topic, nil, nil); err != nil && adapter.Status(err) != http.StatusNotFound {
+		return err
+	}
+	c.filled.Store(false)
+	if err := c.createTopic(ctx); err != nil {
+		return err
+	}
+	return c.awaitCreation(ctx)
 }
 
 // createStream creates the stream and its topic, with the options that the server's version has.
@@ -160,37 +192,39 @@ func (c *client) createStream(ctx context.Context) (adapter.Profile, error) {
 	if err := c.create(ctx, "/streams", map[string]any{"name": b.Topic}); err != nil {
 		return p, fmt.Errorf("creating the stream: %w", err)
 	}
-	// Without these options, Iggy acknowledges a send before it writes it.
-	options := map[string]string{"enforce_fsync": "true", "messages_required_to_save": "1"}
 	if b.Settings[removal.Name] != "" {
 		consumerSegmentProfile(&p)
 		b.segments = &segments{consumers: true}
-		options["segment_size"] = strconv.Itoa(segmentSize)
 	}
-	err := c.createTopic(ctx, options)
-	if adapter.Status(err) != http.StatusBadRequest {
-		return p, err
+	b.options = b.edgeTopicOptions()
+	err := c.createTopic(ctx)
+	if adapter.Status(err) == http.StatusBadRequest { // since 0.9.0 the server refuses enforce_fsync
+		err = c.createWithPolicies(ctx, &p)
 	}
-	if b.segments != nil && b.segments.consumers {
-		return p, c.createSegmented(ctx)
+	if b.RecreatesTopic() && b.segments == nil {
+		p.Features = append(p.Features, operation.FeatureRecreateTopic)
 	}
-	// Since 0.9.0 the server refuses enforce_fsync, and later servers have no purge. If the purge
-	// route exists, it answers a GET with 405.
-	switch err = c.call(ctx, http.MethodGet, c.topic+"/purge", nil, nil); adapter.Status(err) {
-	case http.StatusMethodNotAllowed:
-		return p, c.createTopic(ctx, durable())
-	case http.StatusNotFound:
-		segmentProfile(&p)
-		b.segments = new(segments)
-		return p, c.createSegmented(ctx)
+	if b.Offers(adapter.Snapshot) {
+		p.Features = append(p.Features, adapter.Snapshot)
 	}
-	return p, errors.Join(errors.New("cannot tell whether the server has a purge"), err)
+	return p, err
 }
 
-// durable returns the options that make Iggy 0.9.0 or newer fsync messages and consumer offsets
-// before it acknowledges them.
-func durable() map[string]string {
-	return map[string]string{"durability": "persisted", "consumer_offset_durability": "persisted", "messages_required_to_save": "1"}
+// createWithPolicies creates the topic on Iggy 0.9.0 or newer, and limits the profile if that server has no purge.
+func (c *client) createWithPolicies(ctx context.Context, p *adapter.Profile) error {
+	if c.segments == nil || !c.segments.consumers {
+		// If the purge route exists, it answers a GET with 405.
+		switch err := c.call(ctx, http.MethodGet, c.topic+"/purge", nil, nil); adapter.Status(err) {
+		case http.StatusMethodNotAllowed:
+		case http.StatusNotFound:
+			segmentProfile(p)
+			c.segments = new(segments)
+		default:
+			return errors.Join(errors.New("cannot tell whether the server has a purge"), err)
+		}
+	}
+	c.options = c.topicOptions()
+	return c.createTopic(ctx)
 }
 
 func (b *broker) Delete(ctx context.Context) error {

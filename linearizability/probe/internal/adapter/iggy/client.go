@@ -59,6 +59,7 @@ func (c *client) callNode(ctx context.Context, node int, method, path string, in
 	case slices.Contains(unacceptedCodes, code):
 		return adapter.NoEffect(err)
 	case answered && status.Status == http.StatusUnauthorized && len(c.nodes) > 1 && c.bearer != "":
+		c.refused.Store(true)
 		return status // a cluster also answers so if it evicts a session whose write may still commit
 	case err != nil && !answered && c.Faults && len(c.nodes) > 1 && node == int(c.primary.Load()):
 		c.guessed.Store(true)
@@ -85,8 +86,8 @@ func (c *client) create(ctx context.Context, path string, request map[string]any
 
 func topicPath(stream, topic string) string { return "/streams/" + stream + "/topics/" + topic }
 
-func (c *client) createTopic(ctx context.Context, options map[string]string) error {
-	return c.createNamed(ctx, c.Topic, options)
+func (c *client) createTopic(ctx context.Context) error {
+	return c.createNamed(ctx, c.Topic, c.options)
 }
 
 func (c *client) createNamed(ctx context.Context, name string, options map[string]string) error {
@@ -162,10 +163,14 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (answer operation.Answ
 }
 
 func (c *client) getBookmark(ctx context.Context, consumer int) (operation.Answer, error) {
+	return c.getBookmarkOn(ctx, int(c.primary.Load()), consumer)
+}
+
+func (c *client) getBookmarkOn(ctx context.Context, node, consumer int) (operation.Answer, error) {
 	var stored struct {
 		Offset *int64 `json:"stored_offset"`
 	}
-	err := c.call(ctx, http.MethodGet, fmt.Sprintf("%s/consumer-offsets?consumer_id=%d&partition_id=0", c.topic, consumer), nil, &stored)
+	err := c.callNode(ctx, node, http.MethodGet, fmt.Sprintf("%s/consumer-offsets?consumer_id=%d&partition_id=0", c.topic, consumer), nil, &stored)
 	if adapter.Status(err) == http.StatusNotFound { // this is also the answer for a missing topic
 		err = c.call(ctx, http.MethodGet, c.topic, nil, nil)
 	}

@@ -24,6 +24,8 @@ const (
 	// historyUnavailable answers a request whose partition was deleted or created again meanwhile. It is temporary, but does not
 	// say whether the request had an effect before that.
 	historyUnavailable = "history_unavailable"
+	// notAccepted turns a request away that may succeed later. Since 0.9.0 it also answers a read of a partition that the node has yet to create.
+	notAccepted = "transient_not_accepted"
 	// ownConsumer is a consumer that no history mentions. The adapter stores its offset to see whether a
 	// node commits writes.
 	ownConsumer = 99
@@ -35,7 +37,7 @@ var (
 	// unacceptedCodes are the errors with which a node turns a request away before it enters a log. After any
 	// other server error the request may still commit: transient_not_committed, a 504, and
 	// cannot_establish_connection, which also answers a write that a view change has cancelled.
-	unacceptedCodes = []string{"transient_not_accepted", "not_primary", "too_many_in_flight_writes", "server_busy"}
+	unacceptedCodes = []string{notAccepted, "not_primary", "too_many_in_flight_writes", "server_busy"}
 	// stateCodes are the refusals that depend on the partition's state. A node decides them from its own
 	// copy, before it checks that it is the primary.
 	stateCodes = []string{"invalid_offset", "consumer_offset_not_found"}
@@ -188,12 +190,16 @@ func (c *client) confirmAutoCommit(ctx context.Context, node int) error {
 }
 
 // ReadReplica implements adapter.ReplicaReading. Every node serves polls from its own copy.
-func (b *broker) ReadReplica(ctx context.Context, node int) (log []operation.Record, _ error) {
+func (b *broker) ReadReplica(ctx context.Context, node int) ([]operation.Record, error) {
 	c, err := b.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
+	return c.readLog(ctx, node)
+}
+
+func (c *client) readLog(ctx context.Context, node int) (log []operation.Record, _ error) {
 	ask := operation.Ask{Strategy: op.First, Max: new(uint32(maxSegmentRead))}
 	if c.segments == nil {
 		*ask.Max = 1000

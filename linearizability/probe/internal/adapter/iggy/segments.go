@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,26 +84,16 @@ func (s *segments) acknowledged(offset int64) {
 	}
 }
 
-func (c *client) createSegmented(ctx context.Context) error {
-	options := durable()
-	options["segment_size"] = strconv.Itoa(segmentSize)
-	return c.createTopic(ctx, options)
-}
-
-// recreate deletes the topic and creates it again.
-func (c *client) recreate(ctx context.Context) error {
-	s := c.segments
+// restart forgets the topic, which is about to be deleted. Other requests wait until the caller calls unlock.
+func (s *segments) restart() (unlock func()) {
 	s.topic.Lock()
-	defer s.topic.Unlock()
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.start, s.pending = 0, false
 	s.newest.Store(0)
-	if err := c.call(ctx, http.MethodDelete, c.topic, nil, nil); err != nil && adapter.Status(err) != http.StatusNotFound {
-		return err
+	return func() {
+		s.mu.Unlock()
+		s.topic.Unlock()
 	}
-	defer c.guessFirstPrimary(ctx)
-	return c.createSegmented(ctx)
 }
 
 // deleteSegments deletes the messages below a cutoff. It then waits for them to disappear, for at

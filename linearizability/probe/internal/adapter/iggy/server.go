@@ -53,8 +53,19 @@ func launch(ctx context.Context, c *cluster.Cluster, config *adapter.Config) err
 		}
 		n.Command.Args = append(n.Command.Args, "--replica-id", strconv.Itoa(i))
 		n.Command.Env = append(n.Command.Env, clusterEnv(secret, web, tcp, peers)...)
+		if config.Settings[timers.Name] == "" {
+			n.Command.Env = append(n.Command.Env, shortTimers...)
+		}
 	}
 	return nil
+}
+
+// shortTimers makes a cluster start sooner.
+var shortTimers = []string{
+	// With the default, which is 5 s in the edge releases, the first write waits for a view change.
+	"IGGY_MESSAGE_BUS_RECONNECT_PERIOD=100ms",
+	// After a restart of all nodes, each asks five times for the current view before it calls an election.
+	"IGGY_CLUSTER_REQUEST_START_VIEW_RETRANSMIT_INTERVAL=200ms",
 }
 
 // clusterEnv returns the variables that make a node a member of a cluster with the given listeners.
@@ -65,10 +76,6 @@ func clusterEnv(secret string, web, tcp, peers []string) []string {
 		// Without a secret, a backup does not forward a purge.
 		"IGGY_CLUSTER_AUTH_ENABLED=true",
 		"IGGY_CLUSTER_AUTH_SHARED_SECRET=" + secret,
-		// With the default of 5 s, the first write waits for a view change.
-		"IGGY_MESSAGE_BUS_RECONNECT_PERIOD=100ms",
-		// After a restart of all nodes, each asks five times for the current view before it calls an election.
-		"IGGY_CLUSTER_REQUEST_START_VIEW_RETRANSMIT_INTERVAL=200ms",
 	}
 	for i := range peers {
 		node := fmt.Sprintf("IGGY_CLUSTER_NODES_%d_", i)
