@@ -223,6 +223,10 @@ func (c *client) createWithPolicies(ctx context.Context, p *adapter.Profile) err
 			return errors.Join(errors.New("cannot tell whether the server has a purge"), err)
 		}
 	}
+	// After a crash, a single replica continues above the offsets that it had reserved (offset_reservation_lease).
+	if c.Replicas == 1 && (c.Crashes || c.Power || c.Stops && !c.Local) {
+		p.Allow = append(p.Allow, "holes")
+	}
 	c.options = c.topicOptions()
 	return c.createTopic(ctx)
 }
