@@ -1,6 +1,6 @@
 ------------------------------- MODULE Iggy4130 -------------------------------
 (* One replica of `reset-record` under the rules of Iggy's pull request 4130, as
-   read at commit 0e678dc. It differs from ResetRecord in four ways:
+   read at commit f94a3e01. It differs from ResetRecord in four ways:
 
    - A replica that is alone has no durable journal. Its op numbers restart at
      each boot, it restores no floor, and each policy is honoured on its own.
@@ -89,6 +89,10 @@ MayStore == ~CleanupOwed
 (* RULE: a store names only an offset, which must exist. *)
 Accepted(position) == files.messages # {}
 
+(* RULE: a replica acknowledges no op that it journals while it owes a cleanup. It leaves
+   that to the leader's retransmission, which a replica that is alone never gets. *)
+Withholds == Alone /\ CleanupOwed
+
 (* RULE: a record of another incarnation is ignored. *)
 Own(record) == record.incarnation = incarnation
 
@@ -118,9 +122,11 @@ Init ==
 
 CaughtUp == Idle /\ memory.applied = Len(journal)
 
+Op(kind, m) == [k |-> kind, m |-> m, withheld |-> Withholds]
+
 SendMessage(m) ==
     /\ CaughtUp /\ m = ghost_count.messages + 1
-    /\ journal' = Append(journal, [k |-> "append", m |-> m])
+    /\ journal' = Append(journal, Op("append", m))
     /\ ghost_count' = [ghost_count EXCEPT !.messages = m]
     /\ ghost_reply' = [ghost_reply EXCEPT !.later = IF ghost_reply.sent THEN @ \cup {m} ELSE @]
     /\ UNCHANGED <<partition, memory, storage, read, ghost_purged, ghost_owed>>
@@ -134,7 +140,7 @@ ReadMessage(m) ==
 SendStore ==
     /\ CaughtUp /\ read # Unread /\ Accepted(read)
     /\ read.gen = memory.gen \/ "late store" \in Hazards
-    /\ journal' = Append(journal, [k |-> "store", m |-> read.m]) /\ read' = Unread
+    /\ journal' = Append(journal, Op("store", read.m)) /\ read' = Unread
     /\ ghost_count' = [ghost_count EXCEPT !.stores = @ + 1]
     /\ UNCHANGED <<partition, memory, storage, ghost_purged, ghost_owed, ghost_reply>>
 
@@ -142,7 +148,7 @@ NextOp == journal[memory.applied + 1]
 
 (* A replica acknowledges no op while it owes a cleanup, so only other replicas can
    commit one then. *)
-Committed == Idle /\ memory.applied < Len(journal) /\ ~(Alone /\ CleanupOwed)
+Committed == Idle /\ memory.applied < Len(journal) /\ ~(Alone /\ CleanupOwed) /\ ~NextOp.withheld
 
 Fsyncs(kind) == Alone /\ kind \in persisted
 
@@ -319,6 +325,9 @@ NoFreshLoss == CaughtUp =>
 (* An append that is sent after the purge's reply survives that purge. *)
 AppendAfterReplySurvives == CaughtUp => \A m \in ghost_reply.applied : m \in files.messages
 
+(* Once the cleanup is complete, the next op of the journal can commit. *)
+CommitsResume == Idle /\ ~CleanupOwed /\ memory.applied < Len(journal) => ~NextOp.withheld
+
 -------------------------------------------------------------------------------
 (* THE WITNESSES. The fixed model violates each, so it reaches the situation that failed. *)
 
@@ -384,6 +393,7 @@ NeverHoldsOldOffset == ~(read.m > 0 /\ read.gen < memory.gen /\ files.messages #
 \* HARM NoFreshLoss: m \in files.messages  the replica lacks the committed m{m}, which no purge covers
 \* HARM NoFreshLoss: memory.bookmark = ghost_owed.bookmark  the replica has lost the committed bookmark of m{ghost_owed.bookmark}, which no purge covers
 \* HARM AppendAfterReplySurvives: m \in files.messages  m{m} was sent after the purge's reply and acknowledged, but it is gone
+\* HARM CommitsResume: ~(NextOp.withheld)  the cleanup is complete, but the replica will never acknowledge its next op, so no later op commits either
 \* HARM NeverBootsWithOldBookmark: ~(memory.done > 0)  the purge is complete
 \* HARM NeverBootsWithOldBookmark: ~(memory.status = "recovering")  the replica is booting
 \* HARM NeverBootsWithOldBookmark: ~(files.bookmark \in 1 .. ghost_purged)  the bookmark file marks a purged message

@@ -1,6 +1,6 @@
 ----------------------------- MODULE Iggy4130Group -----------------------------
 (* Three replicas under the rules of Iggy's pull request 4130, as read at commit
-   0e678dc. With PurgeIsOp, they follow the proposal in Iggy's issue 3793. A purge is
+   f94a3e01. With PurgeIsOp, they follow the proposal in Iggy's issue 3793. A purge is
    one step here; Iggy4130 has its disk writes and bookmarks.
 
    Both policies are `replicated`, so a restart loses the journal and any messages
