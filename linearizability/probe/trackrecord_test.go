@@ -51,10 +51,15 @@ func needsLuck(s *source.Script) bool { return s.Attempts > 1 || s.Nodes > 1 || 
 // linked reports whether the bug is in the NATS server that purgelab links.
 func (b *recordedBug) linked() bool { return b.version == "nats-server "+server.VERSION }
 
+// ofPullRequest reports whether the script tests a claim about commits, and not a release. It then has no class and no version.
+func (b *recordedBug) ofPullRequest() bool { return strings.HasPrefix(b.File, pullRequestScripts) }
+
 // server returns the name with which SERVERS requests the bug's broker.
 func (b *recordedBug) server() string {
 	words := strings.Split(filepath.Base(b.File), "-")
 	switch name := words[0]; {
+	case b.ofPullRequest():
+		return b.Target
 	case name == "kafka" && b.Nodes > 1:
 		return "kafka:3"
 	case name == "nisshi" && (b.HasCallFault() || words[1] == "slatedb"):
@@ -100,7 +105,7 @@ func TestBrokersShowTheirRaces(t *testing.T) {
 
 func replayBugs(t *testing.T, name suite.Name, options func(*testing.T, *recordedBug) Options) {
 	for _, b := range trackRecord(t) {
-		if b.suiteName() == name {
+		if b.suiteName() == name && !b.ofPullRequest() {
 			t.Run(b.File, func(t *testing.T) { b.replay(t, options(t, &b)) })
 		}
 	}
@@ -160,7 +165,7 @@ func brokerOf(t *testing.T, b *recordedBug) Options {
 		o = editedAdapter(t, "redis")
 		o.NodeCommand = redisCommand(t, name, redisSettings[b.File])
 	case "iggy":
-		o.ServerBin = located(t, variable)
+		o.ServerBin = locatedIggy(t, b.version)
 	case "kfake", "nisshi-sqlite":
 		o.NodeCommand = located(t, variable)
 	case "nisshi-postgres", "nisshi-s3":
