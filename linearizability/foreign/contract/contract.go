@@ -144,7 +144,7 @@ var Contracts = named([]Contract{
 		id:      operation.Iggy,
 		Systems: "Iggy",
 		Says:    "removes the messages and the bookmarks some time after its acknowledgement, and offsets restart at 0",
-		Options: []Option{shortPolls, staleReads, retention},
+		Options: []Option{shortPolls, holes, staleReads, retention},
 		base:    broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, UnboundedPolls: true, SplitAutoCommit: true},
 
 		keepsSegments: true,

@@ -214,7 +214,7 @@ func (x *logStep) emptyPoll() bool {
 		return x.missing(at)
 	case x.model.Complete && at != offsets.Of(x.Answer.Position):
 		return x.Reject(broker.MalformedReply, machine.By(), "the poll at offset %d was answered for offset %d", at, offsets.Of(x.Answer.Position))
-	case !x.model.AwaitsReplication:
+	case !x.model.AwaitsReplication && !x.model.UnboundedPolls: // otherwise a poll beyond the end is empty too
 		x.reaches(at)
 	}
 	return x.beginsIn(offsets.Span{Lo: x.lowestEquivalent(at), Hi: at}) && x.resumesRightly(at)
