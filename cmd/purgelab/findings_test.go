@@ -164,6 +164,16 @@ func TestFindingsNeedEvidence(t *testing.T) {
 	}
 }
 
+func TestOverviewStatesTheFixesOfTheFindings(t *testing.T) {
+	overview := fileText(t, "../../docs/findings.md")
+	fixes := regexp.MustCompile(`:\s+\*([^*]+)\*\.`).FindAllStringSubmatch(overview, -1)
+	require.Len(t, fixes, 3)
+	pages := strings.ToLower(readFindings(t))
+	for _, fix := range fixes {
+		require.True(t, strings.Contains(pages, "**"+strings.ToLower(fix[1])+".**"), "the findings lack %q", fix[1])
+	}
+}
+
 // Every counterexample that a case study names says what it refutes, so that "spec check" can end with that.
 func TestCounterexamplesOfTheFindingsHaveAKind(t *testing.T) {
 	manifest, err := models.Load("../../spec")
