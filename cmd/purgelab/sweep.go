@@ -39,17 +39,17 @@ func newSweepCmd() *cobra.Command {
 	var jobs, budget int
 	var fresh, withTraces, failFast bool
 	cmd := &cobra.Command{
-		Use:   "sweep [--seeds A..B | --search BUDGET]",
+		Use:   "sweep [--seeds A..B] [--search BUDGET]",
 		Short: "Simulate and check many seeds in parallel",
 		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
 output directory gets one line per run in runs.jsonl and a run directory for each run
 that did not pass. Runs that fail the same check are grouped, and each group shows its
 shortest run, with the path of its HTML page.
 
-The default sweep has the seeds ` + defaultSeeds + `. A sweep explores unless --faults or --vary
-is given: each seed chooses a design, a variant and all other settings that no flag
-fixes. The defaults below apply with --faults alone, and in the command that replays a
-rejected trace, --seeds N..N --traces.
+A sweep explores unless --faults or --vary is given: each seed chooses a design, a variant
+and all other settings that no flag fixes. The defaults below apply with --faults alone,
+and in the command that replays a rejected trace, --seeds N..N --traces. Without --seeds
+and --search, a sweep has the seeds ` + defaultSeeds + `, and adds --search ` + strconv.Itoa(run.DefaultBudget) + ` if it explores.
 
 Two kinds of run neither pass nor fail the sweep, and the summary counts them separately:
 a run in which no request gets a reply and, if the sweep explores, a run that has only
@@ -62,9 +62,9 @@ counts every fault and event.
 
 With --search, the sweep returns to the rarest states that its runs have reached. It
 repeats a run up to such a state, injects a fault on the replica concerned, and checks the
-state before it can heal. The budget is simulated work, counted in average seeds, and
---seeds names only the first seed. The same first seed and budget give the same runs on
-any machine.
+state before it can heal. The budget is simulated work, counted in average seeds.
+--seeds A names the first seed, and --seeds A..B runs all of those before the budget
+begins. The same seeds and budget give the same runs on any machine.
 
 With --traces, TLC also validates the trace of every run. A rejected trace violates
 the property TraceAccepted.
@@ -105,6 +105,9 @@ was not executed, 3 bad usage.`,
 			s, err := f.settings(cmd)
 			if err != nil {
 				return err
+			}
+			if !slices.ContainsFunc([]string{"seeds", "search", "faults", "branches"}, cmd.Flags().Changed) && f.explore {
+				budget = run.DefaultBudget
 			}
 			var validator *run.TraceJudge
 			if withTraces {

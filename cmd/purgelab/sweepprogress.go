@@ -31,7 +31,7 @@ func showProgress(w io.Writer, sweep *run.Sweep) *bar {
 
 // showSearch is showProgress for a search, whose bar shows the budget.
 func showSearch(w io.Writer, sweep *run.Sweep) *bar {
-	b := newBarOf(w, sweep.Budget, "search, 0 failing", "seeds")
+	b := newBarOf(w, sweep.Budget+int(sweep.To-sweep.From), "search, 0 failing", "seeds")
 	resumed := -1 // the work before this command; known after its first run
 	sweep.Resumed = func(done int) { fmt.Fprintf(w, "purgelab: resuming after %s\n", plural(done, "run")) }
 	sweep.Progress = func(sum *run.Summary) {

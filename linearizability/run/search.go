@@ -23,8 +23,8 @@ func (w *Sweep) checkSearch() error {
 		return nil
 	case w.Budget < 0 || w.Budget > maxBudget:
 		return fmt.Errorf("search %d: expected a budget from 1 to %d", w.Budget, maxBudget)
-	case w.From != w.To:
-		return fmt.Errorf("seeds %d..%d: a search takes only its first seed, because its budget ends it", w.From, w.To)
+	case w.listed()+w.Budget > maxBudget:
+		return fmt.Errorf("seeds %d..%d: together with the budget, a search can have at most %d seeds", w.From, w.To, maxBudget)
 	case w.From > math.MaxUint64-maxRuns:
 		return fmt.Errorf("seeds %d: a search must begin below %d", w.From, uint64(math.MaxUint64-maxRuns+1))
 	case w.Settings.planned():
@@ -33,6 +33,14 @@ func (w *Sweep) checkSearch() error {
 		return errors.New("search: cannot be combined with branches, because a search chooses them")
 	}
 	return nil
+}
+
+// listed returns the number of seeds that precede the budget of a search. A single seed is only its start.
+func (w *Sweep) listed() int {
+	if w.From == w.To {
+		return 0
+	}
+	return int(w.To-w.From) + 1
 }
 
 // lastNumber returns the highest number that a run of the sweep can have.
@@ -57,7 +65,15 @@ func (s *Summary) budget() int {
 	if s.Search == nil {
 		return 0
 	}
-	return int(s.Search.Budget / search.SeedWork)
+	return int(s.Search.Budget/search.SeedWork) - s.Search.Listed
+}
+
+// lastSeed returns the To of the sweep that has made s.
+func (s *Summary) lastSeed() uint64 {
+	if s.Search == nil {
+		return s.To
+	}
+	return s.From + uint64(max(1, s.Search.Listed)) - 1
 }
 
 // branchOf returns the recipe of the run with the given number, or nil if that number is the run's seed.

@@ -56,7 +56,7 @@ func TestSearchIsTheSameOnAnyCoresAndAfterInterrupts(t *testing.T) {
 func TestBadSearches(t *testing.T) {
 	for want, w := range map[string]Sweep{
 		"expected a budget from 1 to":          {Budget: -1},
-		"takes only its first seed":            {Budget: 5, From: 1, To: 9},
+		"together with the budget":             {Budget: 5, From: 1, To: maxBudget},
 		"a search must begin below":            {Budget: 5, From: math.MaxUint64, To: math.MaxUint64},
 		"cannot be combined with a fault plan": {Budget: 5, Settings: Settings{Plan: planOf()}},
 		"cannot be combined with branches":     {Budget: 5, Settings: Settings{Branches: "1:1::1"}},
@@ -74,7 +74,7 @@ func TestSearchReachesMoreStatesThanSeeds(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, slices.Concat(sum.Reds, sum.Undecided))
 
-	seeds := search.New(start, budget)
+	seeds := search.New(start, 0, budget)
 	w.Round = new(search.Round) // no run is a branch
 	for seed := uint64(start); seeds.Spent < seeds.Budget; seed++ {
 		require.NoError(t, w.Execute(t.Context(), slices.Values([]uint64{seed}), func(o *Outcome) error {

@@ -24,7 +24,7 @@ type Sweep struct {
 	From, To uint64   // both included
 	Jobs     int      // runs at a time; one per core when 0
 	// Budget, if not 0, makes the sweep a search that may do the work of so many average seeds; see package search.
-	// It begins with the seed From, which To must equal.
+	// It begins with the seed From. If To is greater, all those seeds come first, and take nothing from the budget.
 	Budget int
 	// Round has the runs that an Executor makes in a search, and is otherwise nil. Run sets it.
 	Round *search.Round

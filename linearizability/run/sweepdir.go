@@ -133,7 +133,7 @@ func (w *Sweep) resume() (*Summary, error) {
 		Traces: w.Traces != nil, Done: make([]bool, w.To-w.From+1), Faults: map[faults.Kind]int{}, Checkers: map[string]int{},
 	}
 	if w.Budget > 0 {
-		fresh.Done, fresh.Search = nil, search.New(w.From, w.Budget)
+		fresh.Done, fresh.Search = nil, search.New(w.From, w.listed(), w.Budget)
 	}
 	inputs, err := w.hashInputs()
 	if err != nil {
@@ -150,11 +150,11 @@ func (w *Sweep) resume() (*Summary, error) {
 		return nil, fmt.Errorf("sweep: %w", err)
 	case old == nil:
 		return fresh, w.claim()
+	case !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || old.lastSeed() != w.To || uint64(len(old.Done)) != old.To-old.From+1:
+		return nil, fmt.Errorf("sweep: %s holds a sweep of seeds %d..%d with flags %v, not of seeds %d..%d with flags %v: choose another directory",
+			w.Out, old.From, old.lastSeed(), old.Flags, w.From, w.To, fresh.Flags)
 	case old.budget() != w.Budget:
 		return nil, fmt.Errorf("sweep: %s holds a sweep with --search %d, not --search %d: choose another directory", w.Out, old.budget(), w.Budget)
-	case !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || w.Budget == 0 && old.To != w.To || uint64(len(old.Done)) != old.To-old.From+1:
-		return nil, fmt.Errorf("sweep: %s holds a sweep of seeds %d..%d with flags %v, not of seeds %d..%d with flags %v: choose another directory",
-			w.Out, old.From, old.To, old.Flags, w.From, w.To, fresh.Flags)
 	case old.Traces != fresh.Traces:
 		return nil, fmt.Errorf("sweep: %s holds a sweep with --traces=%t, not --traces=%t: choose another directory", w.Out, old.Traces, fresh.Traces)
 	case old.Build != fresh.Build:

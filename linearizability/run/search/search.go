@@ -14,6 +14,7 @@
 package search
 
 import (
+	"cmp"
 	"math/rand/v2"
 
 	"purgelab/impl/sim"
@@ -24,7 +25,7 @@ import (
 const SeedWork = 11_000
 
 const (
-	// The first round has only independent seeds, and at most a quarter of the budget.
+	// The first round has only independent seeds. Unless the caller lists them, it has at most a quarter of the budget.
 	firstRound = 256
 	// A later round adds an eighth to the runs so far, within these limits. Long rounds keep many cores busy, but
 	// return later to what they find.
@@ -44,6 +45,9 @@ type State struct {
 	Archive  Archive `json:"archive"`
 	// Start is the number of the first run.
 	Start uint64 `json:"start"`
+	// Listed is the number of seeds that the caller has chosen for the first round, or 0. Each counts as SeedWork, so
+	// that their cost does not change what is left for branches.
+	Listed int `json:"listed,omitempty"`
 }
 
 // Round is some runs that can be made in any order. All runs of a search have consecutive numbers, and the number of an
@@ -61,9 +65,10 @@ func (r *Round) Recipe(number uint64) (Recipe, bool) {
 	return r.Runs[number-r.First], true
 }
 
-// New returns a search that begins with the seed start, and may do the work of the given number of average seeds.
-func New(start uint64, seeds int) *State {
-	return &State{Budget: int64(seeds) * SeedWork, Start: start, Round: Round{First: start}}
+// New returns a search that begins with the seed start. It first runs the listed number of seeds, which may be 0, and may then
+// do the work of budget average seeds.
+func New(start uint64, listed, budget int) *State {
+	return &State{Budget: int64(listed+budget) * SeedWork, Start: start, Listed: listed, Round: Round{First: start}}
 }
 
 // Report is what a run tells the search.
@@ -78,7 +83,11 @@ type Report struct {
 // Add takes the report of a run of the current round. Call it once for each.
 func (s *State) Add(number uint64, report *Report) {
 	recipe, _ := s.Round.Recipe(number)
-	s.Spent += report.Work
+	if number-s.Start < uint64(s.Listed) {
+		s.Spent += SeedWork
+	} else {
+		s.Spent += report.Work
+	}
 	if recipe.Branches != "" {
 		s.Branches++
 	}
@@ -107,7 +116,7 @@ func (s *State) Next(limit int) bool {
 
 func (s *State) roundSize(runs int64) int64 {
 	if runs == 0 {
-		return max(1, min(firstRound, s.Budget/SeedWork/4))
+		return cmp.Or(int64(s.Listed), max(1, min(firstRound, s.Budget/SeedWork/4)))
 	}
 	affordable := 1 + (s.Budget-s.Spent)/max(1, s.Spent/runs)
 	return min(max(minRound, runs/8), maxRound, affordable)

@@ -61,7 +61,7 @@ func reportOf(number uint64, recipe Recipe) *Report {
 }
 
 func TestSearchBranchesAtTheRareFeature(t *testing.T) {
-	s := New(1, 2000)
+	s := New(1, 0, 2000)
 	require.True(t, s.Next(1000))
 	require.Len(t, s.Round.Runs, firstRound)
 	for i, recipe := range s.Round.Runs {
@@ -81,10 +81,27 @@ func TestSearchBranchesAtTheRareFeature(t *testing.T) {
 	require.Less(t, common, rare/8)
 }
 
+func TestListedSeedsComeFirstAndLeaveTheBudget(t *testing.T) {
+	for _, work := range []int64{1, 10 * SeedWork} {
+		s := New(5, 400, 30)
+		require.True(t, s.Next(1000))
+		require.Len(t, s.Round.Runs, 400)
+		for i, recipe := range s.Round.Runs {
+			require.Equal(t, Recipe{Seed: 5 + uint64(i)}, recipe)
+			report := reportOf(recipe.Seed, recipe)
+			report.Work = work
+			s.Add(recipe.Seed, report)
+		}
+		require.EqualValues(t, 30*SeedWork, s.Budget-s.Spent)
+		require.True(t, s.Next(1000))
+		require.Len(t, s.Round.Runs, 31)
+	}
+}
+
 // Runs end in any order, and a search may be saved and loaded after each.
 func TestSearchDependsOnlyOnStartAndBudget(t *testing.T) {
 	search := func(shuffle *rand.Rand) (runs []Recipe, s *State) {
-		for s = New(40, 1500); s.Next(1 << 20); {
+		for s = New(40, 0, 1500); s.Next(1 << 20); {
 			runs = append(runs, s.Round.Runs...)
 			for _, i := range shuffle.Perm(len(s.Round.Runs)) {
 				number := s.Round.First + uint64(i)
