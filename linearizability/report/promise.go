@@ -84,6 +84,7 @@ var promises = map[string]string{
 	"NoStuckReader":    "Only a transaction that is open holds up a reader of committed records.",
 
 	"AppendAfterReplySurvives": "An append that is sent after a purge's reply survives that purge.",
+	"CommitsResume":            "Once the cleanup of a purge is complete, the replica can acknowledge its next op.",
 	"EveryReplicaPurges":       "Once the restarts have ended, every replica has purged.",
 	"GroupRecovers":            "Once the restarts have ended, every op commits and every replica serves.",
 	"QuorumReturns":            "Once the restarts have ended, a majority serves, so that an op can commit.",
