@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -424,14 +422,6 @@ func runCounts(s *run.Summary) string {
 		counts += fmt.Sprintf(", %d without a reply", n)
 	}
 	return counts
-}
-
-// manyRuns makes garbage collection less frequent, unless GOGC is set. A command calls it before it
-// makes many short runs, where collection would otherwise take a fifth of the time.
-func manyRuns() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400)
-	}
 }
 
 // sweepJSON prints each run that did not pass, then the totals.

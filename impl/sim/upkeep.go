@@ -17,7 +17,7 @@ import (
 
 // Unfinished describes background work, such as cleanup, that some replica has not completed, or
 // returns "". Replicas reply without waiting for that work, and new requests often add to it, so
-// call Unfinished only on a cluster that has converged and receives no requests.
+// some remains until the cluster has converged and receives no requests.
 func (c *Cluster) Unfinished() string {
 	for id := 1; id <= c.o.Replicas; id++ {
 		dirs := slices.DeleteFunc(c.machines[id].List(metaDir, ""), func(name string) bool { return !strings.HasSuffix(name, "/") })

@@ -48,7 +48,8 @@ func (m *simulation) finishAlone(ctx context.Context) (stuck *sim.Obstacle, err 
 	if m.audit == nil {
 		return nil, nil
 	}
-	return m.within(ctx, RestTicks, func() bool { return m.cluster.Obstacle() == nil && m.unfinished() == nil })
+	// The cluster has just converged, so only the first condition is likely to be false.
+	return m.within(ctx, RestTicks, func() bool { return m.unfinished() == nil && m.cluster.Obstacle() == nil })
 }
 
 // unfinished returns work that a converged cluster still owes, or nil.

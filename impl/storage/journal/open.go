@@ -30,8 +30,11 @@ type Report struct {
 // fileNumber returns the number in the name of a journal file.
 func fileNumber(name string) (uint32, bool) {
 	digits, ok := strings.CutSuffix(name, ".log")
+	if !ok {
+		return 0, false
+	}
 	n, err := strconv.ParseUint(digits, 10, 32)
-	return uint32(n), ok && err == nil && (len(digits) == 8 || len(digits) > 8 && digits[0] != '0')
+	return uint32(n), err == nil && (len(digits) == 8 || len(digits) > 8 && digits[0] != '0')
 }
 
 // Open recovers the journal in o.Dir, or creates it. It truncates a torn tail, fsyncs the

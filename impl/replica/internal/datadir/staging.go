@@ -24,8 +24,11 @@ import (
 // returns n.
 func transferNumber(name string) (n uint64, ok bool) {
 	digits, ok := strings.CutPrefix(strings.TrimSuffix(name, "/"), "h")
+	if !ok {
+		return 0, false
+	}
 	n, err := strconv.ParseUint(digits, 10, 64)
-	return n, ok && err == nil
+	return n, err == nil
 }
 
 // FromTransfer reports whether a state transfer created the named data directory.

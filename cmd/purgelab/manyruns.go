@@ -1,0 +1,31 @@
+package main
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"sync"
+)
+
+// Garbage collector settings for commands that make many short runs.
+const (
+	manyRunsGCPercent = 400
+	ballastPerCore    = 12 << 20
+)
+
+// ballast counts as live heap, but is never touched, so it takes no memory itself. It spaces out the collections of a
+// small heap. A higher percentage would do so too, but would multiply the heap of long runs.
+var ballast []byte
+
+// manyRuns makes garbage collection less frequent, unless GOGC is set. A command calls it before it
+// makes many short runs, where collection would otherwise take a fifth of the time.
+var manyRuns = sync.OnceFunc(func() {
+	runtime.MemProfileRate = 0 // the built-in NATS server links the profiler, which would sample allocations
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	debug.SetGCPercent(manyRunsGCPercent)
+	if os.Getenv("GOMEMLIMIT") == "" {
+		ballast = make([]byte, ballastPerCore*runtime.GOMAXPROCS(0))
+	}
+})
