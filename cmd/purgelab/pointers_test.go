@@ -60,9 +60,3 @@ func TestRunNamesTheClassOfItsHistory(t *testing.T) {
 	command := "purgelab run --seed 176 --design reset-record --clients 2 --ops 30 --faults leader-change"
 	followSession(t, doctest.Session{Args: strings.Fields(command), Shown: helpCommand(broker.LostAppend)}, exitViolated)
 }
-
-func TestMissingToolNamesItsEntry(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
-	t.Setenv("JAVA_HOME", "")
-	followSession(t, doctest.Session{Args: strings.Fields("purgelab spec check --tier demo"), Shown: helpPointer(undecided.ToolMissing)}, exitUndecided)
-}

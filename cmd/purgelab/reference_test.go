@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -35,17 +36,8 @@ import (
 // needBug lists the entries that only a bug of purgelab can show. Each must say so.
 var needBug = []string{"checkers disagree", "internal error"}
 
-// inWords lists the other entries whose example does not run, each with the reason.
-var inWords = map[undecided.Name]string{
-	undecided.HistoryUnreadable: "it needs a disk that fails",
-	undecided.ToolMissing:       "TestMissingToolNamesItsEntry sets the environment that it needs",
-	undecided.SilentCorruption:  "only a run with a rare fault gives such a trace",
-	undecided.SampleTooSmall:    "a sample takes too long",
-	undecided.UnsafeView:        "a search must reach its time limit after another has finished within it",
-	undecided.ModelUnfit:        "it needs the models of an edited specification",
-	undecided.RefinementLost:    "it needs the models of an edited specification",
-	undecided.ProofOpen:         "it needs the models of an edited specification",
-}
+// needsBrokenMachine lists the other entries that no input can show.
+var needsBrokenMachine = []undecided.Name{undecided.HistoryUnreadable}
 
 func readManual(t *testing.T) manual.Manual {
 	m, err := manual.Read(docs.Files)
@@ -110,7 +102,7 @@ func testEntry(t *testing.T, e manual.Entry, exit int) {
 		require.Contains(t, e.Text, "No input produces this reason")
 		require.Empty(t, examples)
 		return
-	case inWords[undecided.Name(e.Heading)] != "":
+	case slices.Contains(needsBrokenMachine, undecided.Name(e.Heading)):
 		require.Contains(t, e.Text, "For example, ")
 		require.Empty(t, examples)
 		return
@@ -124,8 +116,15 @@ func testEntry(t *testing.T, e manual.Entry, exit int) {
 		useKafkaMock(t, &wrong)
 		useKafkaMock(t, &right)
 	}
-	t.Chdir(t.TempDir())
-	complaint, pass := followSession(t, wrong, exit), followSession(t, right, exitPass)
+	var complaint, pass string
+	t.Run("wrong", func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		complaint = followSession(t, wrong, exit)
+	})
+	t.Run("right", func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		pass = followSession(t, right, exitPass)
+	})
 	if e.Page == "reference/allowances.md" {
 		require.Regexp(t, "\n  contract: .*allowing.* "+e.Heading, pass)
 	} else {
@@ -144,6 +143,9 @@ func followSession(t *testing.T, s doctest.Session, exit int) (output string) {
 	for name, text := range s.Files {
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
 	}
+	for _, words := range s.Preparations {
+		prepare(t, words)
+	}
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	if s.Shown == "^C" {
@@ -155,6 +157,19 @@ func followSession(t *testing.T, s doctest.Session, exit int) (output string) {
 	require.Equal(t, exit, execute(ctx, s.Args[1:], &out, &out), out.String())
 	require.Contains(t, out.String(), s.Shown)
 	return out.String()
+}
+
+// prepare runs a command that precedes the last one of a session.
+func prepare(t *testing.T, words []string) {
+	if words[0] != "export" {
+		out, err := exec.Command(words[0], words[1:]...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return
+	}
+	for _, assignment := range words[1:] {
+		name, value, _ := strings.Cut(assignment, "=")
+		t.Setenv(name, value)
+	}
 }
 
 // sourceOf returns the Go files below some directories of the project, without the tests.

@@ -1,11 +1,13 @@
 package doctest
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"mvdan.cc/sh/v3/shell"
 )
 
 // Example is a diff block in an entry of the reference. It holds two versions of one text.
@@ -15,10 +17,13 @@ type Example struct {
 	Wrong, Right []string
 }
 
-// Session is one side of an example that is a shell session. It shows files with cat, and then runs one command.
+// Session is one side of an example that is a shell session. It shows files with cat, may prepare more, and then runs
+// one command.
 type Session struct {
 	Files map[string]string
-	Args  []string
+	// Preparations has the words of each other command before the last.
+	Preparations [][]string
+	Args         []string
 	// Shown is a part of the command's output. The example may wrap it over several lines.
 	Shown string
 }
@@ -26,14 +31,20 @@ type Session struct {
 // ReadSession parses the lines of a session. Those that begin with # are comments.
 func ReadSession(t *testing.T, lines []string) Session {
 	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.HasPrefix(line, "# ") })
-	blocks, err := ConsoleBlocks(slices.Concat([]string{"```console"}, lines))
+	lines = slices.Concat([]string{"```console"}, lines)
+	blocks, err := ConsoleBlocks(lines)
 	require.NoError(t, err)
 	commands := blocks[0].Commands
 	last := commands[len(commands)-1]
 	s := Session{Files: map[string]string{}, Args: last.Args, Shown: strings.Join(last.Output, " ")}
 	for _, c := range commands[:len(commands)-1] {
-		require.Equal(t, "cat", c.Args[0])
-		s.Files[c.Args[1]] = strings.Join(c.Output, "\n") + "\n"
+		if c.Args[0] == "cat" {
+			s.Files[c.Args[1]] = strings.Join(c.Output, "\n") + "\n"
+			continue
+		}
+		words, err := shell.Fields(strings.TrimPrefix(lines[c.First-1], "$ "), os.Getenv)
+		require.NoError(t, err)
+		s.Preparations = append(s.Preparations, words)
 	}
 	return s
 }
