@@ -2,6 +2,7 @@ package probe
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"al.essio.dev/pkg/shellescape"
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/docs"
@@ -24,7 +26,7 @@ import (
 	"purgelab/model/undecided"
 )
 
-// The reference has an example for each class that only a probe finds, and for some reasons of an undecided probe. The
+// The reference has an example for each class that only a probe finds, and for the reasons of an undecided probe. The
 // example has the script and the output, and its comments describe the broker. This file has those brokers.
 
 // exampleBroker returns the options that probe the broker of an example, with its bug or without.
@@ -56,22 +58,26 @@ var exampleBrokers = map[string]exampleBroker{
 	"fault may miss the state": brokerWithStateOutside,
 	"request not checked":      sqliteWith(`        return {"records"`, "        if at == end:\n            return {}\n        return {\"records\""),
 	"probe incomplete":         kafkaMode("correct-strict"),
+
+	"no message read back":         sqliteWith(`"poll-offset", `, ``),
+	"key compaction not seen":      kafkaWithCompactedTopic,
+	"node failure not confirmed":   nodeThatStartsOnce,
+	"failure may be new":           baselineThatStartsOnce,
+	"required scripts not decided": sqliteWith(),
+	"no script passed":             withBaseline(`"p": payload`, `"p": "x" + payload`),
+	"empty shard":                  sqliteWith(),
+	"too many undecided scripts":   sqliteWith(`start = end if at == -1`, `raise sqlite3.OperationalError("locked: " + path) #`),
+	"feature only in the baseline": withBaseline(`"list-offsets", "delete-records"]`, `"delete-records"] + ["list-offsets"] * (build() == "old")`),
 }
 
 // examplesInWords lists the entries whose example does not run, each with the reason.
 var examplesInWords = map[undecided.Name]string{
-	undecided.NoMessageRead:     "a broker that returns nothing fails first; package outcome tests the name",
-	undecided.NoPurgeEffect:     "a workload makes its purges take effect; package outcome tests the name",
-	undecided.CompactionNotSeen: "it waits for a cleaner; package outcome tests the name",
-	undecided.RequiredScripts:   "its pass needs a whole search; package outcome tests the name",
-	undecided.NoScriptPassed:    "its pass needs a whole search; package outcome tests the name",
-	undecided.EmptyShard:        "its pass needs a whole search",
-	undecided.TooManyScripts:    "its pass needs a whole search",
-	undecided.FeatureMissing:    "its pass needs a whole search",
-	undecided.NoFUSE:            "it needs a machine without FUSE",
-	undecided.NodeFailureDoubt:  "it needs a failure that happens by chance",
-	undecided.FailureMayBeNew:   "it needs a failure that happens by chance",
+	undecided.NoPurgeEffect: "a workload makes its purges take effect; package outcome tests the name",
+	undecided.NoFUSE:        "it needs a machine without FUSE",
 }
+
+// slowExamples lists the entries whose example starts dozens of brokers or scripts.
+var slowExamples = []undecided.Name{undecided.FailureMayBeNew, undecided.TooManyScripts}
 
 func TestReferenceExamples(t *testing.T) {
 	m, err := manual.Read(docs.Files)
@@ -96,7 +102,11 @@ func testEntry(t *testing.T, e manual.Entry) {
 	}
 	require.Len(t, examples, 1)
 	require.Contains(t, exampleBrokers, e.Heading)
-	suite.Integration(t)
+	if slices.Contains(slowExamples, undecided.Name(e.Heading)) {
+		suite.Nightly(t)
+	} else {
+		suite.Integration(t)
+	}
 
 	wrong := doctest.ReadSession(t, examples[0].Wrong)
 	r := probeExample(t, exampleBrokers[e.Heading](t, true), wrong, verdict.Pass)
@@ -122,11 +132,32 @@ func probeExample(t *testing.T, o Options, s doctest.Session, tooShort verdict.V
 		require.Equal(t, o.Target, s.Args[2])
 	}
 	o.ShrinkTimeout = 0
+	if slices.Contains(s.Args, "--exhaustive") {
+		return searchExample(t, o, s.Args)
+	}
 	if steps, ok := strings.CutPrefix(s.Files["script.txt"], "purgelab script 1\n"); ok {
 		return mustRun(t, withSteps(t, o, steps))
 	}
 	o.Duration, o.Clients = 200*time.Millisecond, 2
 	return probeUntil(t, o, func(r *Result) bool { return r.Verdict != tooShort })
+}
+
+// searchExample runs the search of a command, and returns its verdict and reason.
+func searchExample(t *testing.T, o Options, args []string) *Result {
+	x := &Exhaustive{Options: o}
+	flags := pflag.NewFlagSet("probe", pflag.ContinueOnError)
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	flags.IntVar(&x.Steps, "steps", 0, "")
+	flags.DurationVar(&x.TimeLimit, "time-limit", 0, "")
+	shard, faults := flags.String("shard", "0/0", ""), flags.String("faults", "", "")
+	require.NoError(t, flags.Parse(args))
+	_, err := fmt.Sscanf(*shard, "%d/%d", &x.Shard, &x.Shards)
+	require.NoError(t, err)
+	if *faults == "none" {
+		x.Fixed = []string{"faults"}
+	}
+	r := explore(t, x)
+	return &Result{Verdict: r.Verdict, Reason: r.Reason, ReasonName: r.ReasonName}
 }
 
 func kafkaMode(bug string) exampleBroker {
@@ -136,6 +167,15 @@ func kafkaMode(bug string) exampleBroker {
 		}
 		return buildKafkaMock(t).options(t, "correct", "")
 	}
+}
+
+func kafkaWithCompactedTopic(t *testing.T, broken bool) Options {
+	o := buildKafkaMock(t).options(t, "correct-no-cleaner", "")
+	o.Settings = map[string]string{"cleanup": "compact+delete"}
+	if broken {
+		o.Settings["cleanup"] = "compact"
+	}
+	return o
 }
 
 func kafkaInMemory(t *testing.T, broken bool) Options {
@@ -201,6 +241,54 @@ func sqliteWith(edits ...string) exampleBroker {
 		}
 		return exampleAdapter(t)
 	}
+}
+
+func nodeThatStartsOnce(t *testing.T, broken bool) Options {
+	o := exampleAdapter(t, "tempfile.gettempdir()", "os.path.dirname(__file__)")
+	o.NodeCommand = "sh -c 'exec sleep 1000' {port}"
+	if broken {
+		o.NodeCommand = "sh -c 'mkdir $0/lock && exec sleep 1000' {data} {port}"
+	}
+	return o
+}
+
+// withBaseline returns the example adapter on two builds of a broker. Its bug is the given edits.
+func withBaseline(edits ...string) exampleBroker {
+	return func(t *testing.T, broken bool) Options {
+		if broken {
+			return namedBuilds(t, edits...)
+		}
+		return namedBuilds(t)
+	}
+}
+
+// namedBuilds returns the example adapter with a node and a baseline that only tell their names. The edits can ask for that
+// name with build().
+func namedBuilds(t *testing.T, edits ...string) Options {
+	const node = `import socket, sys
+server = socket.create_server(("127.0.0.1", int(sys.argv[2])))
+while True:
+    server.accept()[0].send(sys.argv[1].encode())
+`
+	const build = `def build():
+    return socket.create_connection(os.environ["PURGELAB_ADDR"].split(":")).recv(3).decode()
+
+
+def handle(`
+	o := exampleAdapter(t, slices.Concat(edits, []string{
+		"import sys", "import socket, sys", "def handle(", build, "tempfile.gettempdir()", "os.path.dirname(__file__)",
+	})...)
+	start := shellescape.QuoteCommand([]string{o.Command[0], "-c", node})
+	o.NodeCommand, o.Baseline = start+" new {port}", start+" old {port}"
+	return o
+}
+
+func baselineThatStartsOnce(t *testing.T, broken bool) Options {
+	o := namedBuilds(t, `db.execute("UPDATE bounds SET low = ?", [start])`, "pass")
+	if broken {
+		o.Baseline = "mkdir " + shellescape.Quote(o.Command[1]+".started") + " && exec " + o.Baseline
+	}
+	return o
 }
 
 func sqliteWithoutVacuum(t *testing.T, broken bool) Options {

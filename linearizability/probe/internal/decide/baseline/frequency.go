@@ -176,7 +176,11 @@ func looksEqual(own, old [][]Replay, fact, stage int) bool {
 }
 
 func frequencies(own, old []Replay, fact int) string {
-	return fmt.Sprintf("that repeated in %d of %d runs, and in %d of %d on the baseline", count(own, fact, Shown), len(own), count(old, fact, Shown), len(old))
+	text := fmt.Sprintf("that repeated in %d of %d runs, and in %d of %d on the baseline", count(own, fact, Shown), len(own), count(old, fact, Shown), len(old))
+	if early := count(old, fact, Unreached, Unable); early > 0 {
+		text += fmt.Sprintf(" (of which %d did not get that far)", early)
+	}
+	return text
 }
 
 func count(replays []Replay, fact int, sights ...Sight) (n int) {
