@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/proof"
 )
@@ -66,6 +67,13 @@ func runSpecProve(cmd *cobra.Command, files []string, o proof.Options) error {
 	code, err := proveFiles(cmd, files, o, tlc.Fail)
 	if err != nil {
 		return err
+	}
+	if code == exitUndecided && !jsonWanted(cmd) {
+		reason := undecided.Z3Undecided
+		if cmd.Context().Err() != nil {
+			reason = undecided.Interrupted
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), helpPointer(reason))
 	}
 	return exitWith(code)
 }

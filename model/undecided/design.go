@@ -35,9 +35,10 @@ const (
 	ProofOpen      Name = "change not proved"
 )
 
-// TLC has no result.
+// TLC or Z3 has no result.
 const (
 	ToolMissing Name = "tool missing"
 	TLCTimedOut Name = "TLC timed out"
 	TLCError    Name = "TLC error"
+	Z3Undecided Name = "proof not finished"
 )
