@@ -50,6 +50,8 @@ var (
 		"deadlock":           "it needs a race with a transaction",
 		"lso-below-start":    "transactions are not checked",
 		"aborted-visible":    "transactions are not checked",
+
+		"first-deletion-unanswered": "a lost reply leaves the outcome unknown, and the retry succeeds",
 	}
 )
 
