@@ -33,13 +33,20 @@ func unfinished(found Outcome) string {
 	return "did not finish (" + oneLine(found.Problem) + ")"
 }
 
+// showsFault reports whether a search has met a violation, or an expression without a value. In an infinite model, TLC may
+// instead stop at the longest behaviour that it can store.
+func showsFault(found Outcome) bool {
+	return found.Verdict == tlc.Fail ||
+		evaluationFailed(found.Result) && !strings.Contains(found.Result.Reason, "TLC can only handle behaviors of length up to")
+}
+
 // searchBehindReductions returns the violation that the suspect reductions of a passing model hide. The pass stands
 // only if the model passes without them too.
 func searchBehindReductions(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, e extension, safe correction) Outcome {
 	found := searchAfter(ctx, tool, passed, o, e.and(safe.extension))
 	notes := strings.Join(safe.notes, "\n")
 	switch {
-	case found.Verdict == tlc.Fail || found.Result != nil && evaluationFailed(found.Result):
+	case showsFault(found):
 		found.note("TLC misses this with the configuration as it is written\n" + notes)
 		found.Result.Seconds += passed.Result.Seconds
 		return found

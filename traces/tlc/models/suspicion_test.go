@@ -78,6 +78,16 @@ View == purged
 	}
 }
 
+// TLC notices its limit only if it reports its progress at the right moment, so this test has its message.
+func TestSearchThatEndsAtTheDepthLimitShowsNoFault(t *testing.T) {
+	for message, want := range map[string]bool{
+		"Attempted to apply Tail to the empty sequence.": true,
+		"The specification contains one or more behaviors with 65536 or more states, but TLC can only handle behaviors of length up to 65535 states.": false,
+	} {
+		assert.Equal(t, want, showsFault(Outcome{Verdict: tlc.Undecided, Result: &tlc.Result{Reason: message, Errors: []string{message}}}), message)
+	}
+}
+
 // TLC passes the model, and stops with an error when it evaluates the predicate in the second state.
 func TestFailedSearchIsNoPass(t *testing.T) {
 	suite.Integration(t)
