@@ -16,6 +16,7 @@ import (
 	"purgelab/internal/secrets"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -66,6 +67,7 @@ type Traffic struct {
 	recreations recreations
 	// chosenNames holds the names of the appended messages that are not numbered, as a script may choose them.
 	chosenNames sync.Map
+	aliases     *aliases
 
 	// Only Settle uses these: the delays of purges so far, round-robin counters that select
 	// the consumer to drain during a wait and directly after a purge, and the number of waits that
@@ -106,6 +108,7 @@ type Traffic struct {
 func New(b adapter.Broker, p *adapter.Profile, r *Recorder, o Options) *Traffic {
 	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate), appending: make(chan struct{})}
 	random := rand.New(rand.NewPCG(o.Seed, 0))
+	t.aliases = &aliases{byMessage: map[op.Payload]op.Payload{}}
 	t.unacked = map[string][]operation.Record{}
 	v := plainVariation
 	if o.Varied {

@@ -17,14 +17,16 @@ import (
 	"purgelab/model/operation"
 )
 
-// leakingLog is a broker and its client. Each read returns a message that a script has named, and a password.
+// leakingLog is a broker and its client. Each read returns a message that a script has named, and two passwords.
 type leakingLog struct{ adapter.Broker }
 
 func (l leakingLog) Connect(context.Context, int) (adapter.Client, error) { return l, nil }
 func (leakingLog) Close()                                                 {}
 
 func (leakingLog) records() []operation.Record {
-	return []operation.Record{{At: operation.At(0), Payload: "walrus"}, {At: operation.At(1), Payload: "swordfish"}}
+	return []operation.Record{
+		{At: operation.At(0), Payload: "walrus"}, {At: operation.At(1), Payload: "swordfish"}, {At: operation.At(2), Payload: "marlin"},
+	}
 }
 
 func (l leakingLog) Do(_ context.Context, o *operation.Op) (operation.Answer, error) {
@@ -48,8 +50,8 @@ func TestEveryReadWithholdsOnlyWhatWasNotSent(t *testing.T) {
 		return o.Answer.Records
 	}
 	want := leakingLog{}.records()
-	want[1].Payload = secrets.Private
-	player, poll := clients.Player(0), operation.Op{F: operation.Poll, Ask: operation.Ask{Strategy: op.First, Max: new(uint32(2))}}
+	want[1].Payload, want[2].Payload = secrets.Private+"#1", secrets.Private+"#2"
+	player, poll := clients.Player(0), operation.Op{F: operation.Poll, Ask: operation.Ask{Strategy: op.First, Max: new(uint32(3))}}
 	do(player, operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"walrus"}}})
 	require.Equal(t, want, do(player, poll))
 
