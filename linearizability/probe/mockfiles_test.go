@@ -37,6 +37,7 @@ const (
 	keepsFilesElsewhere = "keeps-its-files-elsewhere"
 	hidesOtherTopics    = "moves-the-other-topics'-logs-aside-during-a-purge"
 	needsPipe           = "needs-a-named-pipe-to-purge"
+	withholdsAppends    = "answers-no-append-after-a-failed-cleanup"
 )
 
 // These prefixes of a quirk give each topic a directory with its name. An I/O error then stops only that
@@ -56,6 +57,8 @@ type fileServer struct {
 	dir, quirk string
 
 	stopped bool
+	// cleanupFailed is set if the server has gone on after that error.
+	cleanupFailed bool
 	// deferred, if not nil, is the work that follows the reply.
 	deferred func()
 	log      fileLog
@@ -109,6 +112,9 @@ func serveFiles(addr, dir, quirks string) {
 			}
 		}()
 		s := open(r.Topic)
+		if s.cleanupFailed && r.F == operation.Append {
+			return true // the connection stays open
+		}
 		served = !s.stopped && !(readOnly && r.F == operation.Append) && out.Encode(s.serve(r)) == nil
 		if work := s.deferred; work != nil {
 			s.deferred = nil
@@ -208,7 +214,12 @@ func (s *fileServer) finishPurge() {
 	if s.quirk == lacksBarrier {
 		stopOn(s.sync("."))
 	}
-	if err := s.sync("bookmarks"); s.quirk != ignoresFsyncError {
+	switch err := s.sync("bookmarks"); {
+	case err == nil, s.quirk == ignoresFsyncError:
+	case s.quirk == withholdsAppends:
+		s.cleanupFailed = true
+		return
+	default:
 		stopOn(err)
 	}
 	s.log = fileLog{}

@@ -25,6 +25,21 @@ func TestRequestThatHangsAfterARaceFails(t *testing.T) {
 	require.Contains(t, r.Reason, "with no fault active, 3 attempts of delete-records timed out")
 }
 
+func TestRequestThatHangsAfterAFailedCallFails(t *testing.T) {
+	suite.Integration(t)
+	t.Parallel()
+	replay := func(quirk string) *Result {
+		o := withSteps(t, fileOptions(t, quirk), bookmarked+"error-call all fsync bookmarks\npurge\nappend m2\n")
+		o.Timeout, o.SettleTimeout, o.ShrinkTimeout = time.Second, time.Second, 0
+		return mustRun(t, o)
+	}
+	r := replay(withholdsAppends)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Contains(t, r.Reason, "node failed: the broker neither serves nor refuses a request after a failed call")
+	r = replay("")
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
+
 func TestRequiredTrialsIncludeAnAppendAndARead(t *testing.T) {
 	suite.Integration(t)
 	t.Parallel()

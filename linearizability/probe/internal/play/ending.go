@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -29,6 +30,8 @@ func (r *Recording) NodeFailure() *check.Violation {
 	}
 	exit := slices.IndexFunc(r.Result.Faults, func(e fault.Event) bool { return e.Fault == fault.Exit })
 	switch {
+	case errors.Is(r.Incomplete, traffic.ErrHangsAfterCall): // that call excuses only an exit or a refusal
+		return nodeFailed(r.Ending)
 	case exit < 0 && !runner.NodeFailed(r.Incomplete), fault.Excused(r.Result.Faults, r.History.Foreign, r.Nodes):
 		return nil
 	case exit >= 0:

@@ -32,6 +32,8 @@ type Stage struct {
 	// Await calls a function that retries until its context is done, and ends that context after a
 	// timeout.
 	Await func(context.Context, func(context.Context) error) error
+	// NodeDown reports whether a node's process has ended.
+	NodeDown func() bool
 }
 
 // Injector injects the faults of a script and keeps its time. A fault.Nemesis does so for one script,
@@ -77,7 +79,7 @@ type Played struct {
 	// Leads says, for a fault of one node, whether that node led each consumer. It lacks those for which that is not known.
 	Leads map[string]bool
 
-	// unserved is the request that repeatUnserved must send, or nil.
+	// unserved is the request that repeatUnserved or confirmHang must send, or nil.
 	unserved *operation.Op
 }
 
@@ -170,7 +172,7 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		defer stage.Nemesis.EndTransfer()
 	}
 	// Ends a fault that an error left active.
-	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }()
+	defer func() { err = errors.Join(p.hang, err, stage.Nemesis.Heal(ctx)) }()
 	for from, to := first, 0; from < len(s.Steps) && err == nil; from = to {
 		if to = s.RaceEnd(from); s.approachesFault(from, to) {
 			err = stage.Nemesis.Approach(ctx)
@@ -201,6 +203,9 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 			err = p.awaitMarkers(ctx, from, to)
 		} else if err == nil && s.Steps[from].Target.Recovery {
 			err = p.note(from, func() error { return p.awaitCall(ctx, from) })
+		}
+		if err == nil {
+			p.confirmHang(ctx, from, to)
 		}
 		err = errors.Join(err, ctx.Err(), stage.Traffic.Err())
 		if stage.EndsWithTrace && p.fault != nil && p.fault.Fault().Traces && !s.Steps[from].hitsRequest() {
@@ -277,7 +282,7 @@ func (p *play) control(ctx context.Context, step int) error {
 		return p.writeBack(ctx)
 	case Read:
 		if p.afterIOError() {
-			p.played[step].noteHang(p.player.TryRead(ctx, 0))
+			p.played[step].noteHang(nil, p.player.ReadOnce(ctx))
 			return nil
 		}
 		if p.readDuring = p.fault; p.Nemesis.Active() {
@@ -390,7 +395,7 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 		if err := p.player.Connect(ctx, client, p.Nodes); err != nil {
 			p.played[from+i].Skipped, p.played[from+i].Excused = "could not connect: "+err.Error(), p.afterIOError()
 			if p.afterIOError() {
-				p.played[from+i].noteHang(fmt.Errorf("connect: %w", err))
+				p.played[from+i].noteHang(nil, fmt.Errorf("connect: %w", err))
 			}
 		}
 		clients = append(clients, client)

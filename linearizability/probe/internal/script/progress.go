@@ -20,8 +20,8 @@ import (
 // A request that creates the topic or concerns a consumer's deliveries is not repeated, because a correct broker may
 // refuse it.
 //
-// A node with a failed call may refuse requests until its restart, so the rule does not apply in between. A request
-// that hangs then gets a warning, because the restart would otherwise hide it.
+// A node with a failed call may exit, or refuse requests until its restart, so the rule does not apply in between. It may
+// not hang, though. confirmHang looks into each timeout at once, because the restart would hide the hang.
 
 // progress holds what a script has done so far, as far as that rule depends on it.
 type progress struct {
@@ -31,6 +31,8 @@ type progress struct {
 	hasRemoved bool
 	// owesRemoval is set from each fault or race until the broker has served a removal without either.
 	owesRemoval atomic.Bool
+	// hang is nil unless confirmHang has found one.
+	hang error
 }
 
 // noteDisturbance must precede a fault, or a race of requests.
@@ -51,7 +53,7 @@ func (p *play) noteFailure(ctx context.Context, step int, request *operation.Op,
 	switch played := &p.played[step]; {
 	case races && p.Steps[p.RaceEnd(step)-1].IsFault(): // that fault is beginning on another goroutine
 	case p.afterIOError():
-		played.noteHang(failure)
+		played.noteHang(request, failure)
 	case !races && !p.Nemesis.Active():
 		played.Failed, played.unserved = failure, request
 	case !races && request.Removes():
@@ -64,9 +66,24 @@ func (p *play) noteFailure(ctx context.Context, step int, request *operation.Op,
 }
 
 // noteHang takes the error of a request between a failed call and the restart, and keeps it if it is a timeout.
-func (p *Played) noteHang(failure error) {
+// request is nil for the step Read, and for a connection.
+func (p *Played) noteHang(request *operation.Op, failure error) {
 	if traffic.IsTimeout(failure) {
-		p.Hang = failure
+		p.Hang, p.unserved = failure, request
+	}
+}
+
+// confirmHang repeats the requests among the steps [from, to) that have timed out after a failed call. The script goes on
+// after a hang, because its remaining steps may show a worse harm.
+func (p *play) confirmHang(ctx context.Context, from, to int) {
+	for i := from; i < to && p.hang == nil; i++ {
+		if p.played[i].Hang == nil || p.NodeDown() {
+			continue
+		}
+		err := p.note(i, func() error { return p.player.ConfirmHang(ctx, p.played[i].unserved) })
+		if !p.NodeDown() {
+			p.hang = err
+		}
 	}
 }
 

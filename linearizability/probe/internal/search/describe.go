@@ -64,7 +64,7 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 		add("warning", "%s failed during a race: %s", text.Plural(r.RaceErrors[line], "request"), line)
 	}
 	for _, line := range slices.Sorted(maps.Keys(r.Hangs)) {
-		add("warning", "%s hung between a failed call and the restart: %s", text.Plural(r.Hangs[line], "request"), line)
+		add("warning", "%s timed out between a failed call and the restart: %s", text.Plural(r.Hangs[line], "request"), line)
 	}
 	if r.CatchUps.Snapshots > 0 {
 		add("snapshots", "%s", r.CatchUps)

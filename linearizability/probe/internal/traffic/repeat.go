@@ -129,8 +129,7 @@ func (p *Player) isAlwaysValid(o *operation.Op) bool {
 
 // sendAgain sends a different request, and then one like o. If the former fails, it returns that error as unsent.
 func (p *Player) sendAgain(ctx context.Context, o operation.Op, disturbed bool) (failure, unsent error) {
-	c := p.clients[0]
-	if unsent = c.connect(ctx); unsent == nil {
+	if unsent = p.clients[0].connect(ctx); unsent == nil {
 		unsent = p.serveOther(ctx, &o, disturbed)
 	}
 	if unsent != nil {
@@ -139,13 +138,18 @@ func (p *Player) sendAgain(ctx context.Context, o operation.Op, disturbed bool) 
 	if _, faultFree := p.recorder.Faults(); !faultFree {
 		p.recorder.FaultFree()
 	}
+	return p.resend(ctx, &o), nil
+}
+
+// resend sends a request like o on the first client, which must be connected.
+func (p *Player) resend(ctx context.Context, o *operation.Op) error {
 	again := operation.Op{F: o.F, Ask: o.Ask, Again: o.Ask.DedupID != ""}
 	if o.F == operation.Append { // payloads must be unique
 		again.Ask.Payloads = p.generator.single("").Ask.Payloads
 	}
-	failure = c.do(ctx, &again)
+	failure := p.clients[0].do(ctx, &again)
 	p.sent(&again, failure)
-	return failure, nil
+	return failure
 }
 
 // serveOther sends a request that differs from the failing one.

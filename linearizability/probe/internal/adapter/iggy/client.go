@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -58,6 +59,8 @@ func (c *client) callNode(ctx context.Context, node int, method, path string, in
 		return errors.New(err.Error())
 	case slices.Contains(unacceptedCodes, code):
 		return adapter.NoEffect(err)
+	case answered && status.Status == http.StatusGatewayTimeout: // the HTTP handler has waited in vain, which is no refusal
+		return fmt.Errorf("%w: %w", os.ErrDeadlineExceeded, err)
 	case answered && status.Status == http.StatusUnauthorized && len(c.nodes) > 1 && c.bearer != "":
 		c.refused.Store(true)
 		return status // a cluster also answers so if it evicts a session whose write may still commit

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -29,7 +30,7 @@ func TestWriteFindsThePrimary(t *testing.T) {
 		{[3]string{backup, refuses, accepts}, "ok", 1},
 		{[3]string{refuses, refuses, refuses}, "invalid-offset", 0},
 		{[3]string{refuses, backup, refuses}, "no effect", 0},
-		{[3]string{backup, "504 offset_write_timeout", accepts}, "unknown", 0},
+		{[3]string{backup, "504 offset_write_timeout", accepts}, "timeout", 0},
 		{[3]string{"503 transient_not_committed", accepts, accepts}, "unknown", 0},
 		{[3]string{"503 cannot_establish_connection", accepts, accepts}, "unknown", 0},
 		{[3]string{"503 not_primary", backup, accepts}, "ok", 1},
@@ -66,6 +67,8 @@ func TestWriteFindsThePrimary(t *testing.T) {
 		outcome := answer.Code.String()
 		if errors.Is(err, adapter.ErrNoEffect) {
 			outcome = "no effect"
+		} else if errors.Is(err, os.ErrDeadlineExceeded) {
+			outcome = "timeout"
 		} else if err != nil {
 			outcome = "unknown"
 		}

@@ -248,6 +248,14 @@ func (c *Cluster) Start(nodes []int) (err error) {
 // down afterwards.
 func (c *Cluster) Exited() []error { return c.exited(nil) }
 
+// HasNodeDown reports whether a node has no running process. Unlike Exited, it changes nothing. c may be nil.
+func (c *Cluster) HasNodeDown() bool {
+	return c != nil && slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+		p := n.process.Load()
+		return p == nil || !p.Running()
+	})
+}
+
 // FailedToStart is Exited for nodes that have served no request. It quotes the last line of their logs, which then
 // usually names the cause. After a later crash, that line is the end of a stack trace.
 func (c *Cluster) FailedToStart() []error {

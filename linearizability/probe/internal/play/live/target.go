@@ -108,7 +108,7 @@ func (p *Probe) take(r *runner.Recording) {
 			p.Warn("a request failed during a race: %s", excerpt.Message(step.RaceError.Error()))
 		}
 		if step.Hang != nil {
-			p.Warn("a request hung between a failed call and the restart: %s", excerpt.Message(step.Hang.Error()))
+			p.Warn("a request timed out between a failed call and the restart: %s", excerpt.Message(step.Hang.Error()))
 		}
 	}
 	if r.Overdue {

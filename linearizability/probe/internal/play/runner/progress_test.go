@@ -12,6 +12,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
@@ -25,6 +26,9 @@ type faultyLog struct {
 	script.Injector
 	recorder *traffic.Recorder
 	fails    func(l *faultyLog, o *operation.Op) error
+
+	// nodes is nil unless the test needs a node that is down.
+	nodes *cluster.Cluster
 
 	active, healed bool
 	messages       []op.Payload
@@ -84,21 +88,27 @@ func (l *faultyLog) Do(ctx context.Context, o *operation.Op) (a operation.Answer
 }
 
 // play returns the recording of some steps on the log, and its verdict. The time is simulated.
-func (l *faultyLog) play(t *testing.T, nodes int, steps string) (r *Recording, c Checked) {
-	s, err := script.Parse("script", "purgelab script 1\n"+steps)
-	require.NoError(t, err)
-	s.Nodes = nodes
+func (l *faultyLog) play(t *testing.T, nodes int, steps string) (*Recording, Checked) {
 	profile := &adapter.Profile{
 		Semantics: "continue", Features: []operation.Feature{operation.FeaturePollFirst, operation.FeatureDeleteRecords, operation.FeatureBookmarks},
 	}
+	return l.playAs(t, l, profile, nodes, steps)
+}
+
+// playAs is play for a broker that embeds the log.
+func (l *faultyLog) playAs(t *testing.T, b adapter.Broker, profile *adapter.Profile, nodes int, steps string) (r *Recording, c Checked) {
+	s, err := script.Parse("script", "purgelab script 1\n"+steps)
+	require.NoError(t, err)
+	s.Nodes = nodes
 	options := traffic.Options{Clients: 1, Replicas: nodes, Timeout: time.Second, SettleTimeout: 10 * time.Second, Contract: new(profile.Contract())}
 	target := &Target{
+		Nemesis:  fault.Nemesis{Cluster: l.nodes},
 		Patience: Patience{Start: patience, Refusals: patience, Recovery: func() Limit { return patience }},
 		Inject:   func(n *fault.Nemesis) script.Injector { l.recorder = n.Recorder; return l },
 	}
 	synctest.Test(t, func(t *testing.T) {
 		r = target.Play(t.Context(), Job{Script: s, Create: func(context.Context) (Topic, error) {
-			return Topic{Broker: l, Profile: profile, Options: options}, nil
+			return Topic{Broker: b, Profile: profile, Options: options}, nil
 		}})
 	})
 	return r, r.Judge(t.Context())
@@ -147,20 +157,46 @@ func TestServedFinalRemovalIsNotRecorded(t *testing.T) {
 	require.Equal(t, []int{2, 1}, []int{removals, r.Counts.Purges})
 }
 
-func TestOnlyAHangAfterAFailedCallIsNoted(t *testing.T) {
-	for failure, hangs := range map[error]bool{errHangs: true, adapter.Reply(errors.New("read-only")): false} {
-		l := &faultyLog{fails: func(l *faultyLog, o *operation.Op) error {
-			if l.active && !o.Removes() {
-				return failure
-			}
-			return nil
-		}}
-		r, c := l.play(t, 1, "append m1 m2\nerror-call all write meta\ndelete-records at=m2\nappend m3\nread\n")
-		require.Equal(t, verdict.Pass, c.Verdict, c.Err)
-		for step, want := range []bool{false, false, false, hangs, hangs} {
-			require.Equal(t, want, r.Played[step].Hang != nil, "step %d", step)
+func TestBrokerMayRefuseButNotHangAfterAFailedCall(t *testing.T) {
+	const forGood = 1000
+	refusal := adapter.Reply(errors.New("read-only"))
+	for f, step := range map[string]string{operation.Append: "append m3", operation.Poll: "read", operation.DeleteRecords: "delete-records at=m2"} {
+		for name, c := range map[string]struct {
+			// timeouts is the number of requests that get no reply, and then is the error of the later ones.
+			timeouts int
+			then     error
+		}{"refuses": {0, refusal}, "is slow": {4, nil}, "refuses late": {4, refusal}, "hangs": {forGood, nil}} {
+			left := c.timeouts
+			l := &faultyLog{fails: func(l *faultyLog, o *operation.Op) error {
+				switch {
+				case !l.active || o.F != f:
+					return nil
+				case left == 0:
+					return c.then
+				}
+				left--
+				return errHangs
+			}}
+			r, checked := l.play(t, 1, "append m1 m2\nerror-call all write meta\nget-bookmark key=consumer-1\n"+step+"\n")
+			hangs := c.timeouts == forGood
+			require.Equal(t, c.timeouts > 0, r.Played[3].Hang != nil, "%s %s", f, name)
+			require.Equal(t, hangs, errors.Is(r.Incomplete, traffic.ErrHangsAfterCall), "%s %s: %v", f, name, r.Incomplete)
+			require.Equal(t, !hangs, checked.Verdict == verdict.Pass, "%s %s: %v", f, name, checked.Err)
+			require.NotEmpty(t, r.Played[4].Lines, "the final reads follow a hang too")
 		}
 	}
+}
+
+// Some clients wait for their timeout when their server has exited.
+func TestExitAfterAFailedCallIsNoHang(t *testing.T) {
+	l := &faultyLog{nodes: &cluster.Cluster{Nodes: []*cluster.Node{{}}}, fails: func(l *faultyLog, _ *operation.Op) error {
+		if l.active {
+			return errHangs
+		}
+		return nil
+	}}
+	_, c := l.play(t, 1, "append m1\nerror-call all write meta\nappend m2\n")
+	require.Equal(t, verdict.Pass, c.Verdict, c.Err)
 }
 
 func TestOnlyAConsumerAfterAReadWaitsForElections(t *testing.T) {

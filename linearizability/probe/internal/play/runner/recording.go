@@ -85,5 +85,6 @@ func (r *Recording) Refused() bool {
 
 // NodeFailed reports whether an error says that a node has exited by itself, hangs, or has not shut down cleanly.
 func NodeFailed(err error) bool {
-	return errors.Is(err, cluster.ErrExited) || errors.Is(err, cluster.ErrShutdown) || errors.Is(err, ErrSilent) || errors.Is(err, traffic.ErrStuck)
+	return errors.Is(err, cluster.ErrExited) || errors.Is(err, cluster.ErrShutdown) || errors.Is(err, ErrSilent) ||
+		errors.Is(err, traffic.ErrStuck) || errors.Is(err, traffic.ErrHangsAfterCall)
 }

@@ -90,6 +90,7 @@ func (s *Session) Begin(ctx context.Context) (err error) {
 
 func (s *Session) stage() script.Stage {
 	stage := script.Stage{Traffic: s.Clients, Nemesis: s.Nemesis, Await: s.Await, EndsWithTrace: s.job.EndsWithTrace}
+	stage.NodeDown = s.target.Nemesis.Cluster.HasNodeDown
 	if s.member != nil {
 		stage.Nemesis = s.member
 	} else if s.target.Inject != nil {
