@@ -12,7 +12,8 @@ import (
 	"purgelab/model/undecided"
 )
 
-// failureReplays is how often a node's failure may miss on new servers before it counts as not repeated.
+// failureReplays is how often a node's failure may miss on new servers before it counts as not repeated. A script with
+// several attempts needs a race, and gets that many replays for each attempt.
 const failureReplays = 3
 
 const notReplayed = "the probe ended before it could replay the node's failure"
@@ -60,7 +61,8 @@ func (j *Judge) doubtNodeFailure(ctx context.Context, r *play.Recording, recurre
 	empty.Others, empty.Order = nil, ""
 	control := j.Play(ctx, alone, empty)[0]
 	works := control.Incomplete == nil && control.NodeFailure() == nil
-	for n := 0; works && !recurred && n < failureReplays; n++ {
+	replays := failureReplays * max(s.Attempts, 1)
+	for n := 0; works && !recurred && n < replays; n++ {
 		recurred = j.Play(ctx, alone, s)[0].NodeFailure() != nil
 	}
 	switch {
@@ -69,7 +71,7 @@ func (j *Judge) doubtNodeFailure(ctx context.Context, r *play.Recording, recurre
 	case !works:
 		return "the broker also fails without the script's requests, so its command or the machine may be to blame"
 	case !recurred:
-		return fmt.Sprintf("the node's failure did not repeat in %d replays on new servers", failureReplays)
+		return fmt.Sprintf("the node's failure did not repeat in %d replays on new servers", replays)
 	}
 	return ""
 }
