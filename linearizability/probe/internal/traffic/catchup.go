@@ -72,6 +72,8 @@ func (s *settling) markSettled(w *wait) {
 // A purge of an empty log cannot be observed, so it also asks the adapter. If that cannot tell, it waits
 // for a fixed time after the last acknowledgement: Options.MaxPurgeDelay if set, or else purgeDelays.margin.
 // Each replica applies a purge in its own time, so it then waits until they agree.
+//
+// If the adapter has confirmed the purges, the history records that. A wait for a fixed time is no such evidence.
 func (s *settling) awaitPurges(ctx context.Context, w *wait, removed []op.Payload) error {
 	acknowledged := s.generator.lastPurge()
 	if acknowledged.IsZero() {
@@ -84,7 +86,9 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, removed []op.Payloa
 	if err := s.watchPurges(ctx, w, due); err != nil {
 		return err
 	}
-	if err := s.awaitApplied(ctx, acknowledged); errors.Is(err, errors.ErrUnsupported) {
+	err := s.awaitApplied(ctx, acknowledged)
+	confirmed := err == nil
+	if errors.Is(err, errors.ErrUnsupported) {
 		margin := cmp.Or(s.options.MaxPurgeDelay, s.purgeDelays.margin(s.options.SettleTimeout))
 		w.sleep(ctx, time.Until(acknowledged.Add(margin)))
 	} else if err != nil {
@@ -93,7 +97,23 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, removed []op.Payloa
 	if w.expired {
 		return nil // the reads that follow show more than the replicas would
 	}
-	return s.compareReplicas(ctx)
+	if err := s.compareReplicas(ctx); err != nil || !confirmed {
+		return err
+	}
+	s.recordApplied(acknowledged)
+	return nil
+}
+
+// recordApplied records that the purges which were acknowledged by a time have applied. The checker would otherwise take
+// the loss of the next append for a late purge, and the reads that showed the purge for stale ones. Only a settled event
+// bounds a purge. Its period ends at once, because the consumers and the counters may still lag.
+func (s *settling) recordApplied(acknowledged time.Time) {
+	if s.settled || !acknowledged.After(s.purgesRecorded) {
+		return
+	}
+	s.purgesRecorded = acknowledged
+	s.recorder.settled()
+	s.recorder.Fault(unsettled, "the probe has waited only for the purges")
 }
 
 // watchPurges reads the log until it has none of the messages in due, and measures how long that took.

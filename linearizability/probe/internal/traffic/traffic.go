@@ -74,6 +74,8 @@ type Traffic struct {
 	// timed out.
 	purgeDelays                  purgeDelays
 	canary, firstReader, overdue int
+	// purgesRecorded is the argument of the latest call of recordApplied.
+	purgesRecorded time.Time
 	// countDelay is the longest time that the counters have lagged.
 	countDelay time.Duration
 	counted    counted
