@@ -41,6 +41,9 @@ type Profile struct {
 	// SilentAcks means that an ack or a nak has no reply. It counts as confirmed when the
 	// broker answers the next other request of that connection.
 	SilentAcks bool `json:"-"`
+	// SilentRefusals means that the broker's way to refuse an append after an I/O error is to send no reply. Any other
+	// request must still get one.
+	SilentRefusals bool `json:"-"`
 	// VolatileNaks means that a fault may make the broker forget a confirmed nak. The
 	// clients then send naks only while they settle, when no fault is injected.
 	VolatileNaks bool `json:"-"`

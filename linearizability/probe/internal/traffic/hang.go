@@ -27,20 +27,34 @@ func (p *Player) ReadOnce(ctx context.Context) error {
 // It returns ErrHangsAfterCall if all attempts time out for Options.SettleTimeout, and otherwise nil. Unlike Repeat, it
 // begins no fault-free period, in which the checker would reject a refusal.
 func (p *Player) ConfirmHang(ctx context.Context, o *operation.Op) error {
+	if o != nil && o.F == operation.Append && p.profile.SilentRefusals {
+		return nil
+	}
 	if p.options.Neighbours != nil {
 		defer p.options.Neighbours.Yield()()
 	}
-	begin := time.Now()
-	for n := 1; Sleep(ctx, time.Duration(n)*repetitionPause); n++ {
-		err := p.attempt(ctx, o)
-		if !IsTimeout(err) || ctx.Err() != nil {
+	attempts, last := p.repeatWhileTimingOut(ctx, o)
+	if !IsTimeout(last) {
+		return nil
+	}
+	// A broker that refuses reads has stopped the topic, which is like an exit. A write may then wait for its restart.
+	if err := p.ReadOnce(ctx); err != nil && !IsTimeout(err) || ctx.Err() != nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %d further attempts timed out; the last error: %w", ErrHangsAfterCall, attempts, last)
+}
+
+func (p *Player) repeatWhileTimingOut(ctx context.Context, o *operation.Op) (attempts int, last error) {
+	for begin := time.Now(); attempts < repetitions || time.Since(begin) < p.options.SettleTimeout; {
+		attempts++
+		if !Sleep(ctx, time.Duration(attempts)*repetitionPause) {
 			break
 		}
-		if n >= repetitions && time.Since(begin) >= p.options.SettleTimeout {
-			return fmt.Errorf("%w: %d further attempts timed out; the last error: %w", ErrHangsAfterCall, n, err)
+		if last = p.attempt(ctx, o); !IsTimeout(last) {
+			break
 		}
 	}
-	return nil
+	return attempts, last
 }
 
 func (p *Player) attempt(ctx context.Context, o *operation.Op) error {

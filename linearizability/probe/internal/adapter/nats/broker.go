@@ -74,6 +74,8 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 			operation.FeatureDeleteMessage, operation.FeatureEraseMessage, operation.FeatureCount, operation.FeatureCountPending,
 		},
 		MaxAppend: 1, MaxRead: 1, ManyTopics: true, ReportsLag: true,
+		// After a write error, a stream stores nothing more, and by design does not reply (processJetStreamMsgWithBatch).
+		SilentRefusals: true,
 	}
 	b.describeSettings(&p)
 	if b.Replicas == 1 { // in a cluster, a new consumer may read from a replica that is behind

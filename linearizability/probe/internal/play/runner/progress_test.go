@@ -28,7 +28,8 @@ type faultyLog struct {
 	fails    func(l *faultyLog, o *operation.Op) error
 
 	// nodes is nil unless the test needs a node that is down.
-	nodes *cluster.Cluster
+	nodes          *cluster.Cluster
+	silentRefusals bool
 
 	active, healed bool
 	messages       []op.Payload
@@ -91,6 +92,7 @@ func (l *faultyLog) Do(ctx context.Context, o *operation.Op) (a operation.Answer
 func (l *faultyLog) play(t *testing.T, nodes int, steps string) (*Recording, Checked) {
 	profile := &adapter.Profile{
 		Semantics: "continue", Features: []operation.Feature{operation.FeaturePollFirst, operation.FeatureDeleteRecords, operation.FeatureBookmarks},
+		SilentRefusals: l.silentRefusals,
 	}
 	return l.playAs(t, l, profile, nodes, steps)
 }
@@ -185,6 +187,33 @@ func TestBrokerMayRefuseButNotHangAfterAFailedCall(t *testing.T) {
 			require.NotEmpty(t, r.Played[4].Lines, "the final reads follow a hang too")
 		}
 	}
+}
+
+func TestSilentRefusalsExcuseOnlyAppends(t *testing.T) {
+	for f, want := range map[string]verdict.Verdict{operation.Append: verdict.Pass, operation.DeleteRecords: verdict.Undecided} {
+		l := &faultyLog{silentRefusals: true, fails: func(l *faultyLog, o *operation.Op) error {
+			if l.active && o.F == f {
+				return errHangs
+			}
+			return nil
+		}}
+		_, c := l.play(t, 1, "append m1 m2\nerror-call all write meta\ndelete-records at=m2\nappend m3\n")
+		require.Equal(t, want, c.Verdict, "%s: %v", f, c.Err)
+	}
+}
+
+func TestWriteMayWaitWhileItsTopicRefusesReads(t *testing.T) {
+	l := &faultyLog{fails: func(l *faultyLog, o *operation.Op) error {
+		switch {
+		case !l.active:
+			return nil
+		case o.Writes():
+			return errHangs
+		}
+		return errors.New("the replica is down")
+	}}
+	_, c := l.play(t, 1, "append m1 m2\nerror-call all write meta\ndelete-records at=m2\n")
+	require.Equal(t, verdict.Pass, c.Verdict, c.Err)
 }
 
 // Some clients wait for their timeout when their server has exited.
