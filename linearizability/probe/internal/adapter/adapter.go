@@ -56,6 +56,9 @@ type Search struct {
 	// Topics is the number of topics without consumers that one node serves at a time, and
 	// ClusterTopics that number for a cluster.
 	Topics, ClusterTopics int
+	// ClustersPerCore, if not 0, bounds the clusters that run at a time. It suits a broker whose idle nodes keep a
+	// processor busy, so that a replay which only waits still slows the others.
+	ClustersPerCore int
 	// SharedLog is set if a cluster commits the purges of all topics in one log. The scripts of a batch then
 	// take turns with their first requests, as if each were alone.
 	SharedLog bool

@@ -37,7 +37,7 @@ var (
 var settings = []adapter.Setting{removal, durability, messagesToSave, timers, recreation}
 
 var search = adapter.Search{
-	Topics: 100, ClusterTopics: 60, SharedLog: true,
+	Topics: 100, ClusterTopics: 60, ClustersPerCore: 2, SharedLog: true,
 	Shapes: []adapter.Settings{
 		{removal.Name: "segments", adapter.PayloadBytes.Name: "1000000"},
 		{durability.Name: replicated},

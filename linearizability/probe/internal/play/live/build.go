@@ -25,6 +25,8 @@ type build struct {
 	Pool
 	owner *Probe
 	stuck traffic.StuckCounters
+	// limit is shared with the other build.
+	limit clusterLimit
 
 	mu      sync.Mutex
 	replays map[string]int // number of replays so far, by script
@@ -56,6 +58,7 @@ func (b *build) prepare(ctx context.Context, s *script.Script) (*Probe, error) {
 
 // playAlone plays a script that has its broker to itself. then is the value of Probe.Then.
 func (b *build) playAlone(ctx context.Context, s *script.Script, c play.Conditions, then func(*Deployment, ...*Probe)) *Probe {
+	defer b.limit.enter(ctx)()
 	p, err := b.prepare(ctx, s)
 	if err != nil {
 		return p.Abandon(err)
@@ -93,6 +96,7 @@ func (b *build) newBatch(sharing Sharing, scripts []*script.Script) *Batch {
 
 // playBatch plays a batch, and checks its histories. If ctx ends, the scripts that have finished by then keep their verdicts.
 func (b *build) playBatch(ctx context.Context, shared *Batch) {
+	defer b.limit.enter(ctx)()
 	lead := shared.Probes[0]
 	host, err := b.prepare(ctx, lead.Script)
 	var nodes *Deployment

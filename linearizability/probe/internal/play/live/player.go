@@ -52,13 +52,19 @@ type Player struct {
 func NewPlayer(c config.Config, out *play.Output, jobs int) play.Player {
 	pl := &Player{jobs: jobs, builds: [2]*build{newBuild(c, out), newBuild(c.OnBaseline(), out)}}
 	pl.root = pl.builds[play.UnderTest].owner
+	limit := newClusterLimit(&c, jobs)
+	for _, b := range pl.builds {
+		b.limit = limit
+	}
 	pl.sizePools()
 	return pl
 }
 
 func (pl *Player) sizePools() {
 	for _, b := range pl.builds {
-		b.Size = 1 + pl.Capacity().Replays
+		if b.Size = 1 + pl.Capacity().Replays; b.limit != nil { // an idle cluster would not count towards the limit
+			b.Size = 0
+		}
 	}
 }
 
