@@ -92,9 +92,6 @@ TakesEnd(r) == End(leader) >= End(r) \/ (End(leader) = 0 /\ replica[r].gen < int
 (* RULE: an install lowers the floor to the snapshot's op. *)
 Rebased(floor) == IF floor > Commit THEN Commit ELSE floor
 
-(* RULE: the leader journals ops as soon as it serves. *)
-MayAccept == TRUE
-
 (* RULE: when the client gets the purge's reply. FALSE leaves the reply out. *)
 MayReply == FALSE
 
@@ -105,9 +102,6 @@ UnlessUncommitted(r) == replica[r].bootedPurged /\ ops # <<>> /\ ~(Commit = 0 /\
 
 (* That fix without its last clause. *)
 EvenIfAhead(r) == replica[r].bootedPurged /\ ops # <<>> /\ ~(Commit = 0 /\ AllOpsFollowPurge(r))
-
-(* A change that is not enough, for MayAccept. *)
-MajorityServes == Majority(Serving)
 
 (* The proposal's rule for NeedsSnapshot: the replica finds no certain boundary. Its own
    marker names an op of a journal that it has lost, so that marker is certain only if
@@ -171,7 +165,7 @@ Init ==
     /\ ghost_reply = [sent |-> FALSE, later |-> {}]
 
 Journal(o) ==
-    /\ leader \in Serving /\ MayAccept
+    /\ leader \in Serving
     /\ ops' = Append(ops, o)
     /\ replica' = [replica EXCEPT ![leader].held = Len(ops')]
 
