@@ -10,6 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/internal/suite"
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
 )
 
 const (
@@ -33,19 +36,14 @@ var (
 type statedRuns struct {
 	script   string
 	verdicts map[string][]string
-	// hangs holds the commits on which the script passes with the warning that a request has hung.
+	// hangs holds the commits on which the script fails because a request hangs.
 	hangs []string
 }
 
-// allows reports whether a run agrees with those on a commit. A stall that was always undecided needs a race, so
-// that script may also miss it, or repeat it and fail.
+// allows reports whether a run agrees with those on a commit.
 func (s *statedRuns) allows(commit string, r *Result) bool {
-	hung := slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.HasPrefix(w, "a request hung") })
-	if len(s.hangs) > 0 && hung != slices.Contains(s.hangs, commit) {
-		return false
-	}
-	stated := s.verdicts[commit]
-	return slices.Contains(stated, r.Verdict.String()) || !slices.Contains(stated, "pass") && slices.Contains(stated, "undecided")
+	hung := slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return v.Class == broker.NodeFailed })
+	return slices.Contains(s.verdicts[commit], r.Verdict.String()) && hung == slices.Contains(s.hangs, commit)
 }
 
 func readStatedRuns(t *testing.T) (rows []statedRuns) {
@@ -74,6 +72,19 @@ func TestFindingStatesTheRunsOfItsScripts(t *testing.T) {
 			require.True(t, slices.ContainsFunc(rows, func(r statedRuns) bool { return r.script == b.File }), "the table lacks %s", b.File)
 			require.Contains(t, b.Text, "\n# only with pull request 4130\n", "%s would excuse the failures of a release", b.File)
 		}
+	}
+}
+
+func TestFindingRequiresTheStallOnTheHead(t *testing.T) {
+	rows := readStatedRuns(t)
+	stall := rows[slices.IndexFunc(rows, func(r statedRuns) bool { return r.script == pullRequestScripts+"stall" })]
+	head := pullRequestCommits[len(pullRequestCommits)-1]
+	failed := func(class broker.Class) *Result {
+		return &Result{Verdict: verdict.Fail, Violations: []check.Violation{{Class: class}}}
+	}
+	require.True(t, stall.allows(head, failed(broker.NodeFailed)))
+	for _, other := range []*Result{{Verdict: verdict.Pass}, {Verdict: verdict.Undecided}, failed(broker.LostAppend)} {
+		require.False(t, stall.allows(head, other), other.Verdict)
 	}
 }
 
