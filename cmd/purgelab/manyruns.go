@@ -15,6 +15,8 @@ const (
 
 // ballast counts as live heap, but is never touched, so it takes no memory itself. It spaces out the collections of a
 // small heap. A higher percentage would do so too, but would multiply the heap of long runs.
+//
+//lint:ignore U1000 only the garbage collector reads it
 var ballast []byte
 
 // manyRuns makes garbage collection less frequent, unless GOGC is set. A command calls it before it
