@@ -140,7 +140,7 @@ func TestNATSFileStore(t *testing.T) {
 			calls:    `^fsync msgs/1\.blk$`,
 			report:   `(?s)checkpoint; .* at offset 0 of msgs/1\.blk$`,
 		}, {
-			row: "undone after a failed compaction", shownBy: 128,
+			row: "undone after a failed rewrite", shownBy: 128,
 			violates: []vectors.Guarantee{vectors.DurableRemoval},
 			cause:    `a call on msgs/<n>\.new fails in checkpoint`,
 			calls:    `^\w+ msgs/\d+\.new`,
