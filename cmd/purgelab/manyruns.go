@@ -19,15 +19,18 @@ const (
 //lint:ignore U1000 only the garbage collector reads it
 var ballast []byte
 
-// manyRuns makes garbage collection less frequent, unless GOGC is set. A command calls it before it
-// makes many short runs, where collection would otherwise take a fifth of the time.
+// collectLessOften raises the garbage collector's target, unless GOGC is set.
+func collectLessOften() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(manyRunsGCPercent)
+	}
+}
+
+// manyRuns precedes many short runs on a small heap, where collection would otherwise take a fifth of the time.
 var manyRuns = sync.OnceFunc(func() {
 	runtime.MemProfileRate = 0 // the built-in NATS server links the profiler, which would sample allocations
-	if os.Getenv("GOGC") != "" {
-		return
-	}
-	debug.SetGCPercent(manyRunsGCPercent)
-	if os.Getenv("GOMEMLIMIT") == "" {
+	collectLessOften()
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
 		ballast = make([]byte, ballastPerCore*runtime.GOMAXPROCS(0))
 	}
 })

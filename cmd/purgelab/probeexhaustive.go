@@ -35,7 +35,7 @@ func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
 			return usageError("--shard takes K/N, such as 2/8, not %q", f.shard)
 		}
 	}
-	manyRuns()
+	collectLessOften()
 	begin, progress := time.Now(), &searchProgress{}
 	x.Log, x.Updated = cmd.ErrOrStderr(), func(r *probe.SweepResult) {
 		if line := progress.line(r, time.Since(begin)); line != "" && r.Interrupted {
