@@ -44,10 +44,10 @@ output directory gets one line per run in runs.jsonl and a run directory for eac
 that did not pass. Runs that fail the same check are grouped, and each group shows its
 shortest run, with the path of its HTML page.
 
-A sweep explores unless --faults or --vary is given: each seed chooses a design, a variant
-and all other settings that no flag fixes. The defaults below apply with --faults alone,
-and in the command that replays a rejected trace, --seeds N..N --traces. Without --seeds
-and --search, a sweep has the seeds ` + defaultSeeds + `, and adds --search ` + strconv.Itoa(run.DefaultBudget) + ` if it explores.
+The default sweep has the seeds ` + defaultSeeds + `. A sweep explores unless --faults or --vary
+is given: each seed chooses a design, a variant and all other settings that no flag
+fixes. The defaults below apply with --faults alone, and in the command that replays a
+rejected trace, --seeds N..N --traces.
 
 Two kinds of run neither pass nor fail the sweep, and the summary counts them separately:
 a run in which no request gets a reply and, if the sweep explores, a run that has only
@@ -103,9 +103,6 @@ was not executed, 3 bad usage.`,
 			s, err := f.settings(cmd)
 			if err != nil {
 				return err
-			}
-			if !slices.ContainsFunc([]string{"seeds", "search", "faults", "branches"}, cmd.Flags().Changed) && f.explore {
-				budget = run.DefaultBudget
 			}
 			var validator *run.TraceJudge
 			if withTraces {

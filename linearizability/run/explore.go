@@ -23,12 +23,8 @@ import (
 //   - A quarter of the runs whose replicas can discard messages have removals on full disks, half of them
 //     during the workload. A few have failovers.
 
-const (
-	// DefaultSeeds is the number of seeds of the default sweep, which runs them with Settings.Explore.
-	DefaultSeeds = 3000
-	// DefaultBudget is that of the search with which the default sweep then returns to the rarest states of those seeds.
-	DefaultBudget = 500
-)
+// DefaultSeeds is the number of seeds of the default sweep, which runs them with Settings.Explore.
+const DefaultSeeds = 3000
 
 // exploredFaults are the fault classes of the explored runs that do not use faults.Aimed.
 var exploredFaults = slices.Concat(variedFaults, faults.Matrix[1:])
