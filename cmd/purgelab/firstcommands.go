@@ -16,7 +16,7 @@ type firstCommand struct {
 
 // firstCommands begins the program's help. TestReadmeBeginsWithTheFirstCommands keeps the README's table equal to it.
 var firstCommands = []firstCommand{
-	{"A design", "purgelab spec check --tier demo", "Java and Maven", "20 s", "docs/own-design.md"},
+	{"A design", "purgelab spec check --tier demo", "Java and Maven", "10 s", "docs/own-design.md"},
 	{"A running broker", "purgelab probe nats --exhaustive --known track-record", "2 GiB of memory", "3 minutes", "docs/brokers.md"},
 	{"A log library", "purgelab vectors run --smoke --replica", "no other tool", "25 s", "docs/vectors.md"},
 }
