@@ -110,7 +110,8 @@ func (line Failure) hasSymptomOf(f Failure) bool {
 	return line.Guarantee == f.Guarantee && line.Symptom == f.Symptom
 }
 
-func (line Failure) hasFaultsOf(f Failure) bool { return line.faultText() == f.faultText() }
+// HasFaultsOf reports whether both failures need the same faults in the same request.
+func (line Failure) HasFaultsOf(f Failure) bool { return line.faultText() == f.faultText() }
 
 func (line Failure) coversDetail(detail string) bool {
 	return detail == "" || detail == line.Detail || slices.Contains(milder[line.Detail], detail)

@@ -100,7 +100,7 @@ func (l List) NotSeen(failures []Failure) []Line {
 		if !done[f] {
 			done[f] = true
 			normalized := f.normalized()
-			left = slices.DeleteFunc(left, func(line Line) bool { return line.covers(normalized) && line.hasFaultsOf(normalized) })
+			left = slices.DeleteFunc(left, func(line Line) bool { return line.covers(normalized) && line.HasFaultsOf(normalized) })
 		}
 	}
 	return left

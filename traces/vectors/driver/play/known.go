@@ -126,7 +126,11 @@ func (r *Outcome) addGone(o Options, decided map[string]bool) {
 	var seen []known.Failure
 	seenReleased := map[string]bool{}
 	for _, f := range r.Failures {
-		seen = append(seen, f.alike...)
+		for _, entry := range f.alike {
+			if entry.HasFaultsOf(f.Entry.Failure) { // a failure that needs a further fault does not show a line without it
+				seen = append(seen, entry)
+			}
+		}
 		for _, line := range releasedLinesOf(f, o.Known) {
 			seenReleased[line.Text] = true
 		}
