@@ -50,7 +50,8 @@ func (p *Player) repeatWhileTimingOut(ctx context.Context, o *operation.Op) (att
 		if !Sleep(ctx, time.Duration(attempts)*repetitionPause) {
 			break
 		}
-		if last = p.attempt(ctx, o); !IsTimeout(last) {
+		last = p.attempt(ctx, o)
+		if !IsTimeout(last) {
 			break
 		}
 	}

@@ -129,7 +129,8 @@ func (p *Player) isAlwaysValid(o *operation.Op) bool {
 
 // sendAgain sends a different request, and then one like o. If the former fails, it returns that error as unsent.
 func (p *Player) sendAgain(ctx context.Context, o operation.Op, disturbed bool) (failure, unsent error) {
-	if unsent = p.clients[0].connect(ctx); unsent == nil {
+	unsent = p.clients[0].connect(ctx)
+	if unsent == nil {
 		unsent = p.serveOther(ctx, &o, disturbed)
 	}
 	if unsent != nil {

@@ -62,7 +62,8 @@ func NewPlayer(c config.Config, out *play.Output, jobs int) play.Player {
 
 func (pl *Player) sizePools() {
 	for _, b := range pl.builds {
-		if b.Size = 1 + pl.Capacity().Replays; b.limit != nil { // an idle cluster would not count towards the limit
+		b.Size = 1 + pl.Capacity().Replays
+		if b.limit != nil { // an idle cluster would not count towards the limit
 			b.Size = 0
 		}
 	}
