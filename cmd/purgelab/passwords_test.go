@@ -18,7 +18,7 @@ import (
 var anyPassword = regexp.MustCompile(`(?i)fish|Zmlza|Zpc2|maXNo|66697368`)
 
 // declarePasswords lets the Python programs of a test quote passwords. No filter can know those in FROM_A_VAULT.
-// The programs print LOGGED, put REPLIED into their replies, and call a file NAMED.
+// The programs print LOGGED, put REPLIED into their replies, give WORDS where the protocol expects a name, and call a file NAMED.
 const declarePasswords = `import base64, json, os, sys, urllib.parse
 url = os.environ["DATABASE_URL"]
 KNOWN = " ".join([url, urllib.parse.unquote(urllib.parse.urlsplit(url).password), urllib.parse.quote(url, safe=""), os.environ["PGPASSWORD"],
@@ -26,8 +26,9 @@ KNOWN = " ".join([url, urllib.parse.unquote(urllib.parse.urlsplit(url).password)
 FROM_FILES = [open("db.conf").read().split()[-1], open(os.environ["ANY_FILE"]).read().strip()]
 for secret in [*FROM_FILES, os.environ["PGPASSWORD"]]:
     KNOWN += " ".join(["", secret, json.dumps(secret), repr(secret), secret.encode().hex(), base64.b64encode(b"me:" + secret.encode()).decode()])
-FROM_A_VAULT = ["lionfish", "Lionfish42", "red-lion-fish", base64.b64encode(b"fish").decode()]
+FROM_A_VAULT = ["lionfish", "Lionfish42", "red-lion-fish", "RED_LION_FISH", base64.b64encode(b"fish").decode()]
 LOGGED = REPLIED = " ".join([*FROM_A_VAULT, KNOWN])
+WORDS = " ".join([*FROM_FILES, FROM_A_VAULT[0]])
 NAMED = "-".join([urllib.parse.quote(url, safe=""), os.environ["PGPASSWORD"], os.environ["UNSUSPICIOUS"], *FROM_FILES, "swordfish", "Lionfish42"])
 `
 
@@ -137,9 +138,9 @@ func TestNoSharedFileOfAProbeHasAPassword(t *testing.T) {
 		"a position":                   {nil, responds("append", `response["value"]["position"] = FROM_FILES[0] + "-1"`), replay, exitUsage},
 		"a bare password as a message": {nil, responds("poll", `[r.update(payload=FROM_FILES[0]) for r in response["value"]["records"]]`), replay, exitViolated},
 		"passwords in a message":       {nil, responds("poll", `[r.update(payload=REPLIED) for r in response["value"]["records"]]`), replay, exitViolated},
-		"an unknown field":             {nil, responds("append", `response[FROM_FILES[0]] = response["value"][FROM_FILES[1]] = 1`), replay, exitViolated},
-		"an unknown code":              {nil, responds("append", `response["value"]["code"] = FROM_FILES[0]`), replay, exitUsage},
-		"an unknown feature":           {nil, responds("create", `response["value"]["features"] = FROM_FILES`), replay, exitUsage},
+		"an unknown field":             {nil, responds("append", `response[WORDS] = response["value"][WORDS] = 1`), replay, exitViolated},
+		"an unknown code":              {nil, responds("append", `response["value"]["code"] = WORDS`), replay, exitUsage},
+		"an unknown feature":           {nil, responds("create", `response["value"]["features"] = [WORDS]`), replay, exitUsage},
 		"a malformed line":             {nil, responds("append", `print(*FROM_FILES, REPLIED)`), replay, exitUsage},
 		"replays":                      {nil, namesItsServer, []string{"--replay", "steps.txt", "--replay", "steps.txt", "--faults", "none"}, exitViolated},
 		"a malformed line in a survey": {nil, []string{respond, "    print(REPLIED)\n" + respond}, []string{"--exhaustive"}, exitUsage},
@@ -232,9 +233,9 @@ func TestNoSharedFileOfTheVectorsHasAPassword(t *testing.T) {
 		"the name of a file": {namesAFile, exitViolated, false},
 		"an error":           {`pass`, exitViolated, true},
 		"a message":          {`messages += FROM_FILES + [REPLIED]; reply.get("view", {}).update(end=3)`, exitViolated, false},
-		"an unknown result":  {`do == "apply" and reply.update(result=FROM_FILES[0])`, exitUsage, false},
-		"an unknown suite":   {`reply.update(suites=FROM_FILES)`, exitUsage, false},
-		"an unknown feature": {`reply.update(features=FROM_FILES)`, exitUsage, false},
+		"an unknown result":  {`do == "apply" and reply.update(result=WORDS)`, exitUsage, false},
+		"an unknown suite":   {`reply.update(suites=[WORDS])`, exitUsage, false},
+		"an unknown feature": {`reply.update(features=[WORDS])`, exitUsage, false},
 		"a malformed line":   {`print(*FROM_FILES, REPLIED)`, exitUsage, false},
 	} {
 		t.Run(name, func(t *testing.T) {

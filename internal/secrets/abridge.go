@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/hbollon/go-edlib"
 )
 
 // No filter can know a password that a program has fetched from a vault. This file therefore says which words may stay in a
@@ -34,8 +36,8 @@ var vocabulary = sync.OnceValue(func() map[string]bool {
 var (
 	// term matches what stays or goes as a whole, so that no part of "Read-only-42x" remains. It has no final period.
 	term = regexp.MustCompile(Marks + `|[^\s\pC/\\:=,;@|()\[\]{}<>"'` + "`" + `]*[^\s\pC/\\:=,;@|()\[\]{}<>"'.` + "`]")
-	// identifier matches the name of an exception or of an error's constant, which may decide a verdict.
-	identifier = regexp.MustCompile(`^(?:` + Marks + `|(?:[a-z_]+\.)*[A-Za-z$]+(?:Exception|Error)|[A-Z]*(?:_[A-Z]+)+)$`)
+	// markOrException matches a replacement, and the name of an exception, which may decide a verdict.
+	markOrException = regexp.MustCompile(`^(?:` + Marks + `|(?:[a-z_]+\.)*[A-Za-z$]+(?:Exception|Error))$`)
 	// shortNumber matches a number that is too short for a password, a name such as m12, and a quantity such as 10ms.
 	shortNumber = regexp.MustCompile(`^(?:\pL?0*\d{0,5}|\d{1,5}(?:[nµum]?s|[mhB]|[kKMG]i?B|m\d\d?s|h\d\d?m\d\d?s))$`)
 	camelPart   = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+|.`)
@@ -60,7 +62,7 @@ func abridge(text string, stays func(term string) bool) string {
 
 // isCommon reports whether a term has only common words and short numbers.
 func isCommon(term string) bool {
-	return identifier.MatchString(term) || everyWord(term, func(w string) bool { return isCommonWord(w) || shortNumber.MatchString(w) })
+	return markOrException.MatchString(term) || everyWord(term, func(w string) bool { return isCommonWord(w) || shortNumber.MatchString(w) })
 }
 
 // isPlain is wider than isCommon: it accepts any word of only letters or only digits, unless the term has been cut.
@@ -69,6 +71,19 @@ func isPlain(term string) bool {
 }
 
 var plainWord = regexp.MustCompile(`^(?:(?:\p{Lu}?\p{Ll}{2,})+|\p{Lu}+|\p{Ll}|\d+)$`)
+
+// isMisspelled is wider than isCommon: it accepts a plain word that differs from a common one in one letter, such as "ofset".
+func isMisspelled(term string) bool {
+	return isCommon(term) || isPlain(term) && everyWord(term, func(w string) bool {
+		lower := strings.ToLower(w)
+		for common := range vocabulary() {
+			if len(common) <= len(lower)+1 && len(lower) <= len(common)+1 && edlib.OSADamerauLevenshteinDistance(lower, common) <= 1 {
+				return true
+			}
+		}
+		return isCommon(w)
+	})
+}
 
 func everyWord(term string, accepts func(word string) bool) bool {
 	return !slices.ContainsFunc(word.FindAllString(term, -1), func(w string) bool { return !accepts(w) })
@@ -97,3 +112,13 @@ func abridgeVersion(text string) string {
 		return isName || isCommit || releaseNumber.MatchString(term) || isCommon(term)
 	})
 }
+
+// quotation matches a text in double quotes, also one whose end has been cut off.
+var quotation = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?`)
+
+// abridgeMistake is Abridge for a sentence of purgelab that has another program's values in double quotes.
+func abridgeMistake(text string) string {
+	return abridge(quotation.ReplaceAllStringFunc(text, abridgeWord), isPlain)
+}
+
+func abridgeWord(text string) string { return abridge(text, isMisspelled) }

@@ -59,9 +59,14 @@ func (q *Quoter) MalformedLine(text string) string {
 	return q.quote(text, treatment{abridge: Abridge, urgent: true})
 }
 
-// Mistake is for a value that the protocol does not allow, or for a sentence that quotes one. It keeps a misspelled word.
+// UnknownWord is for a name or a value that the protocol does not allow. It keeps a misspelling.
+func (q *Quoter) UnknownWord(text string) string {
+	return q.quote(text, treatment{abridge: abridgeWord, urgent: true})
+}
+
+// Mistake is for a sentence of purgelab that has such words in double quotes.
 func (q *Quoter) Mistake(text string) string {
-	return q.quote(text, treatment{abridge: func(text string) string { return abridge(text, isPlain) }, urgent: true})
+	return q.quote(text, treatment{abridge: abridgeMistake, urgent: true})
 }
 
 // numbered matches the beginning of a message of the test vectors.

@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +11,7 @@ import (
 // fromAVault holds passwords that the filter does not know.
 var fromAVault = []string{
 	"swordfish", "Swordfish", "hunter2", "qz", "Tr0ub4dor&3", "correct-horse-battery", "Read-only-42x", "48151623", "c3dvcmRmaXNo", "sword%20fish",
-	"9f86d081884c7d659a2feaa0c55ad015", "pässwörd", "swo...ish", "AKIAMADEUPMADEUP1234", "admin", "secret",
+	"9f86d081884c7d659a2feaa0c55ad015", "pässwörd", "swo...ish", "AKIAMADEUPMADEUP1234", "admin", "secret", "SWORD_FISH",
 }
 
 func TestAnUnknownPasswordIsWithheld(t *testing.T) {
@@ -56,11 +57,14 @@ func TestAVersionKeepsItsNameAndItsNumber(t *testing.T) {
 func TestAMistakeKeepsAMisspelledWord(t *testing.T) {
 	var shown []string
 	q := New(Sources{}).Quoter(&Withheld{Show: func(line string) { shown = append(shown, line) }})
-	require.Equal(t, `unknown feature "pol-ofset"`, q.Mistake(`unknown feature "pol-ofset"`))
-	for _, password := range []string{"hunter2", "hunter2", "sword...fish", "sWoRdFiSh"} {
-		require.Equal(t, `unknown code "[private]"`, q.Mistake(`unknown code "`+password+`"`))
+	require.Equal(t, `unheard-of feature "pol-ofset"`, q.Mistake(`unheard-of feature "pol-ofset"`))
+	require.Equal(t, "mesages", q.UnknownWord("mesages"))
+	for _, password := range slices.Concat(fromAVault, []string{"hunter2", "sWoRdFiSh"}) {
+		require.Equal(t, `unknown code "denied \"[private]\""`, q.Mistake(`unknown code "denied \"`+password+`\""`))
+		require.Equal(t, Private, q.UnknownWord(password))
 	}
-	require.Len(t, shown, 3)
+	require.Contains(t, shown, "hunter2")
+	require.Len(t, shown, len(slices.Compact(slices.Sorted(slices.Values(shown)))), "each text is shown once")
 }
 
 func TestAShortPasswordIsRemovedAsAWord(t *testing.T) {

@@ -1,12 +1,16 @@
 package fields
 
 import (
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/internal/form"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -87,5 +91,12 @@ func TestErrorsAsClientsPrintThem(t *testing.T) {
 		"it failed: PRODUCER_FENCED": "",
 	} {
 		require.Equal(t, want, kafkaCode(text), text)
+	}
+}
+
+// A history holds an error as the filter of passwords has left it.
+func TestNamesOfErrorsAreNotTakenForPasswords(t *testing.T) {
+	for _, name := range slices.Concat(kafkaErrorNames, pythonExceptions, slices.Collect(maps.Keys(kafkaErrorAliases)), slices.Collect(maps.Keys(librdkafkaErrors))) {
+		assert.Equal(t, name, secrets.Abridge(name))
 	}
 }

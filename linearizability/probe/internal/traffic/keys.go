@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/secrets"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/model/broker"
@@ -68,8 +69,7 @@ func (s *settling) compareKeys(ctx context.Context) error {
 	if len(s.violationsSoFar(ctx)) > 0 {
 		return nil // a wrong reply says more than a comparison would
 	}
-	v := logs.difference(&s.ledger)
-	v.Reason = s.options.Redact.Mistake(v.Reason) // a replica may hold any bytes as a key
+	v := logs.difference(&s.ledger, s.options.Redact)
 	s.Stop(v)
 	return v
 }
@@ -136,7 +136,7 @@ func (logs keyedLogs) disputedKeys() []string {
 }
 
 // difference describes logs that do not agree. What the script has written gives the difference its class.
-func (logs keyedLogs) difference(written *ledger) *adapter.Violation {
+func (logs keyedLogs) difference(written *ledger, quoter *secrets.Quoter) *adapter.Violation {
 	class, cause := broker.ReplicaStuck, ""
 	holds := func(l adapter.KeyedLog) string { return fmt.Sprint("a log that ends at ", l.End) }
 	switch {
@@ -148,7 +148,7 @@ func (logs keyedLogs) difference(written *ledger) *adapter.Violation {
 		key := logs.disputedKeys()[0]
 		class, cause = logs.classify(key, written)
 		holds = func(l adapter.KeyedLog) string {
-			return cmp.Or(excerpt.Value(string(values(l)[key])), "no value") + " for the key " + excerpt.Value(key)
+			return cmp.Or(excerpt.Value(quoter.Text(string(values(l)[key]))), "no value") + " for the key " + excerpt.Value(quoter.Text(key))
 		}
 	}
 	var sides []string

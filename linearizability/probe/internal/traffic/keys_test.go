@@ -68,7 +68,7 @@ func TestDifferenceOfKeysIsNamedByTheWrites(t *testing.T) {
 	} {
 		for _, logs := range []keyedLogs{{c.right, c.right, c.wrong}, {c.wrong, c.right, c.right}} {
 			require.False(t, logs.agree(), c.steps)
-			require.Equal(t, c.class, logs.difference(ledgerOf(c.steps)).Class, c.steps)
+			require.Equal(t, c.class, logs.difference(ledgerOf(c.steps), nil).Class, c.steps)
 		}
 	}
 }

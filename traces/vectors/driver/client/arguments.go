@@ -55,7 +55,7 @@ func unlessAmong[T ~string](r *Redactor, known []T, word T) T {
 	if slices.Contains(known, word) {
 		return word
 	}
-	return T(r.quoter.Mistake(string(word)))
+	return T(r.quoter.UnknownWord(string(word)))
 }
 
 func (r *Redactor) messages(messages []string) {

@@ -167,7 +167,7 @@ func (b *broker) checkEnvelope(f string, line []byte) {
 	_ = json.Unmarshal(line, &fields) // parse has parsed the line
 	for name := range fields {
 		if !slices.Contains([]string{"type", "value", "f"}, strings.ToLower(name)) {
-			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(b.Redact.Mistake(name)))
+			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(b.Redact.UnknownWord(name)))
 		}
 	}
 }
@@ -215,7 +215,7 @@ func (b *broker) parseAnswer(f string, o *operation.Op, response json.RawMessage
 		return nil, invalid(f, errors.New("code: expected a reply code of the contract; report any other error as the request's failure"))
 	}
 	for _, note := range recording.Notes {
-		b.Warn("in the adapter's response to %s, %s: %s", f, b.Redact.Mistake(note.What), b.Redact.Mistake(note.Why))
+		b.Warn("in the adapter's response to %s, %s: %s", f, b.Redact.Mistake(note.What), b.Redact.UnknownWord(note.Why))
 	}
 	return &recording.Ops[0], nil
 }

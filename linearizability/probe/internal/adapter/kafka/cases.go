@@ -82,7 +82,7 @@ func (b *broker) RunCase(ctx context.Context, name string) error {
 	}
 	c = c.Under(own.waivers())
 	answers, err := run(ctx, c)
-	b.transcripts.Store(name, transcript(c, answers))
+	b.transcripts.Store(name, b.transcript(c, answers))
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.caseTopics, b.observed = append(b.caseTopics, own.caseTopics...), append(b.observed, own.observed...)
@@ -94,7 +94,7 @@ func (b *broker) demand(ctx context.Context, feature *kafkacase.Case) ([]string,
 	answers, err := b.try(ctx, feature)
 	if refusal := kafkacase.Refusal(answers); refusal != "" {
 		b.observe(adapter.Violation{
-			Class: adapter.MissingFeature, Promise: "the server supports " + feature.Name, Reason: feature.Name + ": " + excerpt.Message(refusal),
+			Class: adapter.MissingFeature, Promise: "the server supports " + feature.Name, Reason: feature.Name + ": " + excerpt.Message(b.Redact.ClientError(refusal)),
 		})
 	}
 	return answers, err
@@ -103,7 +103,7 @@ func (b *broker) demand(ctx context.Context, feature *kafkacase.Case) ([]string,
 func (b *broker) compare(ctx context.Context, c *kafkacase.Case) ([]string, error) {
 	answers, err := b.run(ctx, c, false)
 	for _, d := range c.Compare(answers) {
-		b.observe(violationOf(c, answers, d))
+		b.observe(b.violationOf(c, answers, d))
 	}
 	if errors.Is(err, kafkacase.ErrKeepsFailing) {
 		b.observe(adapter.Violation{
@@ -115,16 +115,28 @@ func (b *broker) compare(ctx context.Context, c *kafkacase.Case) ([]string, erro
 	return append(answers, errors.Unwrap(err).Error()), nil
 }
 
-func violationOf(c *kafkacase.Case, answers []string, d kafkacase.Difference) adapter.Violation {
+func (b *broker) violationOf(c *kafkacase.Case, answers []string, d kafkacase.Difference) adapter.Violation {
 	step, class := &c.Steps[d.Step], adapter.Difference
 	if d.Minor {
 		class = adapter.MinorDifference
 	}
+	answer := b.quoteAnswer(answers[d.Step], step)
 	return adapter.Violation{
 		Class: class, Waiver: adapter.Waiver(d.Waiver),
 		Promise: fmt.Sprintf("like Apache Kafka's, the answer to request %d of the case %s has %s", d.Step+1, c.Name, d.Fact),
-		Reason:  fmt.Sprintf("%q got %q, where Kafka answers %q", step.Request(), distinct(answers[d.Step], step.Answer), distinct(step.Answer, answers[d.Step])),
+		Reason:  fmt.Sprintf("%q got %q, where Kafka answers %q", step.Request(), distinct(answer, step.Answer), distinct(step.Answer, answer)),
 	}
+}
+
+// quoteAnswer filters the lines of an answer that Kafka's lacks, because their records and metadata may hold any text.
+func (b *broker) quoteAnswer(answer string, step *kafkacase.Step) string {
+	lines, expected := strings.Split(answer, "\n"), strings.Split(step.Answer, "\n")
+	for i, line := range lines {
+		if !slices.Contains(expected, line) {
+			lines[i] = b.Redact.ClientError(line)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // distinct returns the lines of an answer that another lacks, or else all of them.
@@ -148,13 +160,13 @@ func (b *broker) ExplainCase(name string) adapter.Transcript {
 }
 
 // transcript returns the requests of a case, with Kafka's answers beside those of the server that differ.
-func transcript(c *kafkacase.Case, answers []string) adapter.Transcript {
+func (b *broker) transcript(c *kafkacase.Case, answers []string) adapter.Transcript {
 	line := func(text string) string { return cmp.Or(kafkacase.OneLine(text), "nothing") }
 	t := adapter.Transcript{Reference: "Apache Kafka " + version, Legend: kafkacase.Legend}
 	differences := c.Compare(answers)
 	for i, answer := range answers {
 		step := &c.Steps[i]
-		e := adapter.Exchange{Request: line(step.Request()), Comment: step.Comment, Reply: line(answer)}
+		e := adapter.Exchange{Request: line(step.Request()), Comment: step.Comment, Reply: line(b.quoteAnswer(answer, step))}
 		if k := slices.IndexFunc(differences, func(d kafkacase.Difference) bool { return d.Step == i }); k >= 0 {
 			e.Expected, e.Minor = line(step.Answer), differences[k].Minor
 		}

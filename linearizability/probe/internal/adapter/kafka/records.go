@@ -66,7 +66,7 @@ func (b *broker) checkRecord(r *kgo.Record) {
 	changed := func(part, sent string) {
 		b.observe(adapter.Violation{
 			Class: adapter.ChangedRecord, Promise: "a record keeps its " + part,
-			Reason: fmt.Sprintf("%s at offset %d was produced with %s=%s, and fetched with %s", name, r.Offset, part, sent, excerpt.Message(b.Redact.Mistake(kafkacase.DescribeKeyAndHeaders(r)))),
+			Reason: fmt.Sprintf("%s at offset %d was produced with %s=%s, and fetched with %s", name, r.Offset, part, sent, excerpt.Message(b.Redact.Text(kafkacase.DescribeKeyAndHeaders(r)))),
 		})
 	}
 	if key != string(r.Key) {

@@ -78,7 +78,7 @@ func (c *client) checkUnchanged(ctx context.Context) error {
 		c.broker.observe(adapter.Violation{
 			Class:   adapter.OtherPartition,
 			Promise: "a partition that no request names keeps its " + what,
-			Reason:  fmt.Sprintf("partition %d has not kept its %s: reading them gave %s", c.partition, what, c.broker.Redact.Mistake(read.DescribeAnswer())),
+			Reason:  fmt.Sprintf("partition %d has not kept its %s: reading them gave %s", c.partition, what, c.broker.Redact.Text(read.DescribeAnswer())),
 		})
 	}
 	fetched, err := c.fetch(ctx, span{}, siblingRecords)

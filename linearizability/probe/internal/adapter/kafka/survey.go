@@ -157,6 +157,6 @@ func (b *broker) tryDeviation(ctx context.Context, name string, waiver adapter.W
 	differences := c.Compare(answers)
 	slices.SortStableFunc(differences, func(a, b kafkacase.Difference) int { return cmp.Compare(a.Step, b.Step) })
 	if len(differences) > 0 && differences[0].Waiver == string(waiver) {
-		b.observe(violationOf(c, answers, differences[0]))
+		b.observe(b.violationOf(c, answers, differences[0]))
 	}
 }
