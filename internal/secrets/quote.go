@@ -1,6 +1,9 @@
 package secrets
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // A Quoter makes the text of another program fit for a report. It has a method for each kind of text, and every such text
 // must pass one of them before anything shortens it. A nil Quoter changes nothing.
@@ -88,12 +91,7 @@ func (q *Quoter) Message(text string) string {
 }
 
 func isAlphanumeric(text string) bool {
-	for _, c := range []byte(text) {
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9') {
-			return false
-		}
-	}
-	return true
+	return strings.TrimLeft(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") == ""
 }
 
 // Name is for the path of a file, or of a call to a store. The result has as many elements.
