@@ -67,7 +67,8 @@ type recordedBug struct {
 	cause, calls string
 	// report matches the three lines with a failure's requests, what it has found, and the changes that it needs to lose.
 	report string
-	// masksTears is set if the bug fails the runs that would test TornWrites, even without their assumption.
+	// masksTears is set if the bug fails the runs that would test TornWrites, even without their assumption. That guarantee
+	// is then never held, and it is violated only if violates has it.
 	masksTears bool
 }
 
@@ -225,9 +226,11 @@ func (l realLog) checkReport(t *testing.T, report *explain.Report, cases []play.
 	for _, row := range report.Guarantees {
 		ofBookmarks := !l.bookmarks && (row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays)
 		leftOut := ofBookmarks || slices.Contains(l.untested, row.Guarantee)
-		masked := row.Guarantee == vectors.TornWrites && masksTears
-		untested := row.Status == play.NotTested || masked && row.Status == play.Undecided
-		require.Equal(t, leftOut || masked, untested, "%s is %s", row.Guarantee, row.Status)
+		if row.Guarantee == vectors.TornWrites && masksTears {
+			require.Contains(t, []play.Status{play.NotTested, play.Undecided, play.Violated}, row.Status, row.Guarantee)
+		} else {
+			require.Equal(t, leftOut, row.Status == play.NotTested, "%s is %s", row.Guarantee, row.Status)
+		}
 		require.False(t, row.Status == play.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)
 		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == play.Waived, "%s is %s", row.Guarantee, row.Status)
 	}
