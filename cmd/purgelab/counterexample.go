@@ -13,6 +13,7 @@ import (
 
 	"purgelab/internal/output"
 	"purgelab/linearizability/run/scenario"
+	"purgelab/model/undecided"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/tlc"
@@ -105,9 +106,10 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 	case err != nil:
 		return err
 	case c.Undecided() != "":
-		return undecidedError("%s", c.Undecided())
+		return undecidedBecause(undecided.PartUndecided, "%s", c.Undecided())
 	case slices.ContainsFunc(reports, isUndecided):
-		return undecidedError("%s", reports[slices.IndexFunc(reports, isUndecided)].Reason)
+		r := reports[slices.IndexFunc(reports, isUndecided)]
+		return undecidedBecause(r.ReasonName, "%s", r.Reason)
 	case t.Trace == tlc.Fail || !c.Reproduced():
 		return exitWith(exitViolated)
 	}

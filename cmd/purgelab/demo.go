@@ -92,7 +92,7 @@ func runDemo(cmd *cobra.Command, o demo.Options) (err error) {
 	if err := write(cmd.OutOrStdout(), r, cmp.Or(o.Missing, o.MissingZ3)); err != nil {
 		return err
 	}
-	return exitWith(r.Verdict.ExitCode())
+	return exitAfterParts(cmd.Context(), r.Verdict.ExitCode())
 }
 
 // demoJSON prints one JSON line per check of the demo, and a last line with the overall verdict.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -38,12 +39,17 @@ func usageError(format string, args ...any) error {
 	return &exitError{exitUsage, fmt.Errorf(format, args...)}
 }
 
-// undecidedError is an exitError for a verdict that could not be reached.
+// undecidedError is an exitError for a verdict that could not be reached. entryOf finds its entry in the manual.
 func undecidedError(format string, args ...any) error {
 	return &exitError{exitUndecided, fmt.Errorf(format, args...)}
 }
 
-// undecidedBecause is an undecidedError whose reason has an entry in the manual.
+// explainedAbove is an undecidedError that sums up an output whose parts have named their entries.
+func explainedAbove(format string, args ...any) error {
+	return undecidedBecause("", format, args...)
+}
+
+// undecidedBecause is an undecidedError that names its entry.
 func undecidedBecause(name undecided.Name, format string, args ...any) error {
 	return &exitError{exitUndecided, name.Because(format, args...)}
 }
@@ -54,6 +60,30 @@ func exitWith(code int) error {
 		return nil
 	}
 	return &exitError{code: code}
+}
+
+// exitAfterParts ends a command whose verdict is the worst one of several checks.
+func exitAfterParts(ctx context.Context, code int) error {
+	switch {
+	case code != exitUndecided:
+		return exitWith(code)
+	case ctx.Err() != nil:
+		return undecidedBecause(undecided.Interrupted, "interrupted")
+	}
+	return undecidedBecause(undecided.PartUndecided, "a part of the check is undecided")
+}
+
+// entryOf returns the heading in the manual for the error that has ended a command, or "" if it needs none.
+func entryOf(ctx context.Context, err error) undecided.Name {
+	switch {
+	case codeOf(err) != exitUndecided:
+		return undecided.NameOf(err, "")
+	case ctx.Err() != nil:
+		return undecided.NameOf(err, undecided.Interrupted)
+	case errors.Is(err, powerfs.ErrUnavailable):
+		return undecided.NameOf(err, undecided.NoFUSE)
+	}
+	return undecided.NameOf(err, undecided.NotFinished)
 }
 
 // worse returns the more severe of two exit codes: bad input, then violated, then undecided, then

@@ -206,7 +206,7 @@ func reportMatrix(cmd *cobra.Command, m *guarantee.Matrix, sum guarantee.Summary
 	if err != nil {
 		return err
 	}
-	return exitWith(sum.Verdict.ExitCode())
+	return exitAfterParts(cmd.Context(), sum.Verdict.ExitCode())
 }
 
 // printMatrix prints how many properties each configuration violates under each class of faults.

@@ -19,6 +19,7 @@ import (
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/lostwrite"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // minimizeFlags are the flags of "purgelab minimize".
@@ -150,7 +151,7 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 	case said != nil:
 		return undecidedError("--scenario %s: %w", f.scenario, said)
 	case r.Ended != nil:
-		return exitWith(exitUndecided)
+		return undecidedBecause(undecided.Interrupted, "interrupted")
 	}
 	return nil
 }

@@ -80,5 +80,5 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	if err := made.Done(); err != nil {
 		return err
 	}
-	return exitWith(minimize.Verdict(rows).ExitCode())
+	return exitAfterParts(cmd.Context(), minimize.Verdict(rows).ExitCode())
 }

@@ -19,6 +19,7 @@ import (
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/undecided"
 )
 
 // history minimizes a recorded history.
@@ -89,7 +90,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 		return err
 	}
 	if r.Ended != nil {
-		return exitWith(exitUndecided)
+		return undecidedBecause(undecided.Interrupted, "interrupted")
 	}
 	return nil
 }

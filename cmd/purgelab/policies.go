@@ -71,7 +71,7 @@ an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`
 			if err != nil {
 				return err
 			}
-			return exitWith(run.VerdictOf(all).ExitCode())
+			return exitAfterParts(cmd.Context(), run.VerdictOf(all).ExitCode())
 		},
 	}
 	cmd.Flags().StringVar(&seeds, "seeds", "", "inclusive range of seeds for each sweep, `A..B`")

@@ -110,7 +110,7 @@ func testEntry(t *testing.T, e manual.Entry, exit int) {
 	require.Len(t, examples, 1)
 	wrong, right := doctest.ReadSession(t, examples[0].Wrong), doctest.ReadSession(t, examples[0].Right)
 	switch wrong.Args[1] {
-	case "spec", "trace":
+	case "spec", "trace", "teeth":
 		suite.Integration(t)
 	case "record":
 		useKafkaMock(t, &wrong)

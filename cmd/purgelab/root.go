@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/version"
-	"purgelab/model/undecided"
 )
 
 func init() { cobra.EnableCommandSorting = false }
@@ -42,7 +41,7 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			hint = suggestValues(cmd)
 		}
 		fmt.Fprintf(stderr, "purgelab: %v%s\n", err, hint)
-		if name := undecided.NameOf(err, ""); name != "" {
+		if name := entryOf(ctx, err); name != "" {
 			fmt.Fprintln(stderr, helpPointer(name))
 		}
 	}

@@ -142,7 +142,7 @@ all:
 	if played == 0 && cut == nil {
 		return usageError("--defect: none of the selected scenarios names a defect")
 	}
-	ends := exitWith(code)
+	ends := exitAfterParts(cmd.Context(), code)
 	if cut != nil && code != exitViolated {
 		ends = cut
 	}

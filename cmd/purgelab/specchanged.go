@@ -48,7 +48,7 @@ func (c *specCheck) runChanged(cmd *cobra.Command, dir string) error {
 		return err
 	}
 	run.print(map[string]any{"verdict": result, "reason": reason}, "verdict %s: %s", result, cmp.Or(strings.Join(run.causes, "\n  "), reason))
-	run.see.addReason(undecided.NameOf(err, ""))
+	run.see.addReason(entryOf(cmd.Context(), err))
 	if result == verdict.Undecided && !jsonWanted(cmd) {
 		run.see.printLines(cmd.OutOrStdout(), "")
 	}
@@ -235,7 +235,7 @@ func (c *changeCheck) decide(tool tlc.Tool, plan *models.Plan) error {
 	}
 	c.causes = c.withUndecidedModels(causes, plan, files)
 	if c.causes != nil {
-		return undecidedError("%s", strings.Join(c.causes, "; "))
+		return explainedAbove("%s", strings.Join(c.causes, "; "))
 	}
 	return err
 }

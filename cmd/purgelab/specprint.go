@@ -212,7 +212,7 @@ func (p *specPrinter) finish(outcomes []models.Outcome) error {
 	case count[tlc.Fail] > 0:
 		return &exitError{exitViolated, fmt.Errorf("%d of %s failed", count[tlc.Fail], total)}
 	case count[tlc.Undecided] > 0:
-		return undecidedError("no verdict for %d of %s", count[tlc.Undecided], total)
+		return explainedAbove("no verdict for %d of %s", count[tlc.Undecided], total)
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided
 			if err != nil {
 				return err
 			}
-			return exitWith(m.Verdict().ExitCode())
+			return exitAfterParts(cmd.Context(), m.Verdict().ExitCode())
 		},
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			var all []string

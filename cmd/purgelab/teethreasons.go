@@ -48,5 +48,5 @@ func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
 	if !jsonWanted(cmd) {
 		fmt.Fprintf(cmd.OutOrStdout(), "verdict %s: %s\n", v, plural(len(list), "defect"))
 	}
-	return exitWith(v.ExitCode())
+	return exitAfterParts(cmd.Context(), v.ExitCode())
 }

@@ -32,7 +32,7 @@ func TestTraceGenerateInterrupted(t *testing.T) {
 	var log bytes.Buffer
 	code := execute(ctx, []string{"trace", "generate", "--seed", "3", "--ops", "30", "--count", "5", "--out", dir}, out, &log)
 	require.Equal(t, exitUndecided, code)
-	require.Equal(t, "purgelab: interrupted at seed 5: 2 of 5 traces written to "+dir+"\n", log.String())
+	require.Equal(t, "purgelab: interrupted at seed 5: 2 of 5 traces written to "+dir+"\nsee: purgelab help interrupted\n", log.String())
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, files, 3)

@@ -336,13 +336,13 @@ func closeAdapters(adapters []client.Adapter) {
 // adapterError gives an exit code to an error that has ended the runs.
 func adapterError(cmd *cobra.Command, err error) error {
 	if interrupted(cmd.Context(), err) {
-		return undecidedError("interrupted\n%s", helpPointer(client.Interrupted))
+		return undecidedBecause(client.Interrupted, "interrupted")
 	}
 	if _, late := errors.AsType[*client.TimeoutError](err); late {
-		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit\n%s", err, helpPointer(client.TimedOut))
+		return undecidedBecause(client.TimedOut, "%v; does the adapter flush its output? --timeout sets the limit", err)
 	}
 	if client.LeavesUndecided(err) {
-		return undecidedError("%w\n%s", err, helpPointer(client.ReasonOf(err)))
+		return undecidedError("%w", err)
 	}
 	return usageError("%w", err)
 }

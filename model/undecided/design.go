@@ -42,3 +42,9 @@ const (
 	TLCError    Name = "TLC error"
 	Z3Undecided Name = "proof not finished"
 )
+
+// A command has no result for another cause.
+const (
+	PartUndecided Name = "part undecided"
+	NotFinished   Name = "command not finished"
+)

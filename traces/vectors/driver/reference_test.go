@@ -41,7 +41,7 @@ func referenceEntries(t *testing.T) map[string]manual.Entry {
 }
 
 func TestReferenceHasEachGuaranteeAndReason(t *testing.T) {
-	names := slices.Concat(doctest.Constants(t, "..", "Guarantee"), doctest.Constants(t, "client", "ReasonName"))
+	names := slices.Concat(doctest.Constants(t, "..", "Guarantee"), doctest.Constants(t, "client", "undecided.Name"))
 	require.ElementsMatch(t, names, slices.Collect(maps.Keys(referenceEntries(t))))
 	require.ElementsMatch(t, names, slices.Collect(maps.Keys(referenceLogs(t))))
 }

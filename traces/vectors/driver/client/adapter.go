@@ -15,7 +15,7 @@ import (
 // Adapter answers the requests of the protocol. A Process is one, and so is purgelab's own replica.
 type Adapter interface {
 	// Ask returns a *ExitError if the adapter has ended, and a *TimeoutError if it did not reply in time.
-	// It must accept a Create after either, and after an *UndecidedError. Any other error ends all runs.
+	// It must accept a Create after either, and after an error for which LeavesUndecided holds. Any other error ends all runs.
 	Ask(context.Context, adapter.Request) (adapter.Reply, error)
 }
 

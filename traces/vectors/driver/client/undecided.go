@@ -2,62 +2,45 @@ package client
 
 import (
 	"errors"
-	"fmt"
+
+	"purgelab/model/undecided"
 )
 
-// ReasonName is what the reasons of one kind have in common that leave a run undecided. It is the heading of their
-// entry in docs/reference/vectors.md.
-type ReasonName string
+// docs/reference/vectors.md has an entry for each of these reasons.
 
 // These end one case.
 const (
-	TimedOut        ReasonName = "adapter timed out"
-	OutOfMemory     ReasonName = "adapter out of memory"
-	UnsupportedCall ReasonName = "unsupported file system call"
-	PrefillFailed   ReasonName = "prefill failed"
+	TimedOut        undecided.Name = "adapter timed out"
+	OutOfMemory     undecided.Name = "adapter out of memory"
+	UnsupportedCall undecided.Name = "unsupported file system call"
+	PrefillFailed   undecided.Name = "prefill failed"
 )
 
 // These end the run.
 const (
-	Interrupted      ReasonName = "run interrupted"
-	TooManyUndecided ReasonName = "too many undecided cases"
+	Interrupted      undecided.Name = "run interrupted"
+	TooManyUndecided undecided.Name = "too many undecided cases"
 )
 
 // With these, the run could not have shown some violation.
 const (
-	NoCase           ReasonName = "no case applies"
-	StoredElsewhere  ReasonName = "data outside the directory"
-	StoreToHole      ReasonName = "store to a mapping without room"
-	TooFewSegments   ReasonName = "too few segments"
-	NothingDeleted   ReasonName = "nothing deleted"
-	SnapshotsRefused ReasonName = "every snapshot refused"
-	FaultNotReached  ReasonName = "fault not reached"
-	NeedsJournal     ReasonName = "recovery needs the journal"
-	NothingLost      ReasonName = "power loss loses nothing"
+	NoCase           undecided.Name = "no case applies"
+	StoredElsewhere  undecided.Name = "data outside the directory"
+	StoreToHole      undecided.Name = "store to a mapping without room"
+	TooFewSegments   undecided.Name = "too few segments"
+	NothingDeleted   undecided.Name = "nothing deleted"
+	SnapshotsRefused undecided.Name = "every snapshot refused"
+	FaultNotReached  undecided.Name = "fault not reached"
+	NeedsJournal     undecided.Name = "recovery needs the journal"
+	NothingLost      undecided.Name = "power loss loses nothing"
 )
 
-// UndecidedError means that a run cannot go on for a reason that says nothing about the log's guarantees.
-type UndecidedError struct {
-	name ReasonName
-	text string
-}
-
-// Because returns an *UndecidedError with this name.
-func (n ReasonName) Because(format string, args ...any) error {
-	return &UndecidedError{n, fmt.Sprintf(format, args...)}
-}
-
-func (e *UndecidedError) Error() string { return e.text }
-
 // ReasonOf returns the name of an error that ends only its own case, without a verdict, and otherwise "".
-func ReasonOf(err error) ReasonName {
-	if e, ok := errors.AsType[*UndecidedError](err); ok {
-		return e.name
-	}
+func ReasonOf(err error) undecided.Name {
 	if _, late := errors.AsType[*TimeoutError](err); late {
 		return TimedOut
 	}
-	return ""
+	return undecided.NameOf(err, "")
 }
 
 // LeavesUndecided reports whether an error ends only its own case, without a verdict.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/model/undecided"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
@@ -25,8 +26,8 @@ type Outcome struct {
 	Blocked int `json:"blocked"`
 	// Undecided says why the run cannot pass, even if it has no new failure. ReasonNames has the name of each. Only
 	// the method doubt adds to them.
-	Undecided   []string            `json:"undecided,omitempty"`
-	ReasonNames []client.ReasonName `json:"reason_names,omitempty"`
+	Undecided   []string         `json:"undecided,omitempty"`
+	ReasonNames []undecided.Name `json:"reason_names,omitempty"`
 	// Gone holds the lines of known failures that this run would have shown, and has not. Fixed counts them.
 	Gone  []string `json:"known_gone,omitempty"`
 	Fixed int      `json:"known_not_seen"`
@@ -205,7 +206,7 @@ func newOutcome(s *schedule, interrupted bool) *Outcome {
 }
 
 // doubt adds a reason for which the run cannot pass.
-func (r *Outcome) doubt(name client.ReasonName, format string, args ...any) {
+func (r *Outcome) doubt(name undecided.Name, format string, args ...any) {
 	r.Undecided = append(r.Undecided, fmt.Sprintf(format, args...))
 	r.ReasonNames = append(r.ReasonNames, name)
 }

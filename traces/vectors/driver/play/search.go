@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"purgelab/impl/vfs/powerfs"
+	"purgelab/model/undecided"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 	"purgelab/traces/vectors/driver/client"
@@ -32,7 +33,7 @@ type caseResult struct {
 	tested     map[vectors.Guarantee]bool
 	failures   []Failure
 	undecided  string
-	reasonName client.ReasonName
+	reasonName undecided.Name
 	// storesLong is set if the log has been sent a message that is longer than a page, and has not refused it.
 	storesLong, refusesLong bool
 	evidence
