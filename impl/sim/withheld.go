@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/journal"
 	"purgelab/model/op"
 )
 
@@ -61,7 +62,8 @@ func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Mess
 }
 
 // Neglected returns a follower that lacks committed ops, although none of those has messages, or nil. A full disk does not
-// excuse that. An uncommitted op of the leader does, because it may be an append that travels with the others.
+// excuse that. An uncommitted op of the leader does, because it may be an append that travels with the others. So does a
+// leader that has compacted those ops, if the follower has no room for its snapshot.
 func (c *Cluster) Neglected() *Obstacle {
 	for _, h := range c.Live() {
 		log, leader := &c.shards.lines[h].commits, c.Leader(h)
@@ -73,13 +75,25 @@ func (c *Cluster) Neglected() *Obstacle {
 			if r == nil {
 				continue
 			}
-			if v := r.View(); v.Incarnation == log.incarnation && max(log.lastAppend, v.Base) <= v.Committed && v.Last < log.last {
+			v := r.View()
+			lags := v.Incarnation == log.incarnation && max(log.lastAppend, v.Base) <= v.Committed && v.Last < log.last
+			if lags && !c.needsTooLargeSnapshot(id, leader, h, v.Last+1) {
 				return c.replicaObstacle("ops-withheld", id, h,
 					"replica %d of partition %d has every message, but has not received the committed ops %d to %d", id, h, v.Last+1, log.last)
 			}
 		}
 	}
 	return nil
+}
+
+// needsTooLargeSnapshot reports whether the leader's disk lacks a follower's next op, and a copy of the leader's files would
+// fill the follower's disk.
+func (c *Cluster) needsTooLargeSnapshot(id, leader, h int, next op.Number) bool {
+	from := &c.machines[leader]
+	s := &from.members[h]
+	at := s.evidence.current().shard
+	compacted := func(jr *journal.Journal) bool { return next-s.Shift < jr.First() }
+	return c.machines[id].volume.Space().Spare < from.bytesUnder(at.dir()) && anyJournal(leader, at, from.Disk, compacted)
 }
 
 // checkWithheld fails the run if a commit shows that the leader has sent an append to a full disk which it did not need.

@@ -67,6 +67,12 @@ var exploredRegressions = []regression{
 		shows:    []string{"foreign-disk", "foreignRefused"},
 	},
 	{
+		name:     "a full follower lags behind compacted ops without messages, while the others are a majority",
+		settings: Settings{Seed: 41000187, Explore: true},
+		plan:     "snapshot-without-room.json",
+		shows:    []string{"lacking-room", "Discard", "OfferTransfer", "stop-requests"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",
