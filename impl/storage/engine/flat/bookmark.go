@@ -67,17 +67,40 @@ type mark struct {
 }
 
 // store writes both copies of the versions. It overwrites the first copy only while the second is intact.
-func (x *mark) store(o *Options, versions []version) error {
+func (m *marks) store(o *Options, x *mark, versions []version) error {
 	b := encodeMark(o, versions)
 	x.stale, x.dirty = true, true
 	if x.secondTorn {
-		if _, err := x.h.WriteAt("bookmark.write", b, markBytes); err != nil {
+		if err := m.repairSecond(x, b); err != nil {
 			return err
 		}
 	}
 	n, err := x.h.WriteAt("bookmark.write", twice(b), 0)
 	x.stale, x.secondTorn = err != nil, err != nil && n >= markBytes
 	return err
+}
+
+// repairSecond overwrites a torn second copy. A power loss may keep a write without an earlier one, so each copy is durable
+// before the other changes.
+func (m *marks) repairSecond(x *mark, b []byte) error {
+	if err := m.syncFile(x); err != nil {
+		return err
+	}
+	if _, err := x.h.WriteAt("bookmark.write", b, markBytes); err != nil {
+		return err
+	}
+	return m.syncFile(x)
+}
+
+// syncFile fsyncs a bookmark's file, unless an fsync has failed before.
+func (m *marks) syncFile(x *mark) error {
+	if m.failed != nil {
+		return m.failed
+	}
+	if err := x.h.Sync("bookmark.sync"); err != nil {
+		m.failed = fmt.Errorf("%w: %w", errFailed, err)
+	}
+	return m.failed
 }
 
 // marks holds all bookmarks, sorted by key.
@@ -145,7 +168,7 @@ func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) erro
 			m.newNames[k.Kind] = true
 			x.h = h
 		}
-		if err := x.store(o, disk); err != nil {
+		if err := m.store(o, x, disk); err != nil {
 			if !ok {
 				x.h.Close() // x is not in the list, so a retry creates the file again
 			}
@@ -196,13 +219,12 @@ func (m *marks) sync(o *Options) error {
 			continue
 		}
 		if x.stale {
-			if err := x.store(o, x.disk); err != nil {
+			if err := m.store(o, x, x.disk); err != nil {
 				return err
 			}
 		}
-		if err := x.h.Sync("bookmark.sync"); err != nil {
-			m.failed = fmt.Errorf("%w: %w", errFailed, err)
-			return m.failed
+		if err := m.syncFile(x); err != nil {
+			return err
 		}
 		x.dirty = false
 	}

@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/record"
+	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
@@ -220,6 +221,74 @@ func TestNewBookmarkSurvivesTornWritesAndAPowerLoss(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A power loss may keep a later write of a bookmark's file without an earlier one, and each may be torn in either copy.
+func TestBookmarkSurvivesAnySubsetOfTornWrites(t *testing.T) {
+	const inFirst, inSecond, whole = markHeader + 2, markBytes + markHeader + 2, 0
+	tears := []int{inFirst, inSecond, whole}
+	for _, k := range []op.Key{{Kind: op.Group, ID: 2}, {Kind: op.Group, ID: 9}} { // a durable bookmark, and a new one
+		for choice := range 3 * 3 * 3 * 3 * 2 {
+			d, e := filled(t)
+			want, restarts := e.Bookmarks(), choice%2 == 1
+			torn := []int{tears[choice/2%3], tears[choice/6%3], tears[choice/18%3], tears[choice/54]}
+			disk := &tearingFS{FS: d.FS(), tears: torn}
+			for e = nil; len(disk.tears) > 0; {
+				if e == nil || restarts {
+					d.ProcessCrash()
+					o := options(d)
+					disk.FS, o.FS = o.FS, disk
+					e = mustOpen(t, o)
+				}
+				for n, err := e.Facts().Applied+1, error(nil); err == nil && len(disk.tears) > 0; n++ {
+					err = e.Apply(n, engine.Effect{Kind: engine.Store, Key: k, Position: op.Position{Incarnation: 1, Offset: 1}})
+				}
+			}
+			images, all := d.Images(10000, nil)
+			require.True(t, all)
+			for _, image := range images {
+				after := d.Clone()
+				after.PowerLossAs(image)
+				recovered, _, err := Open(options(after))
+				require.NoError(t, err, "%v torn after %v bytes, restarts %t", k, torn, restarts)
+				require.Equal(t, want, recovered.Bookmarks())
+			}
+		}
+	}
+}
+
+// tearingFS ends each write of a bookmark after the next of some numbers of bytes, unless that is 0 or beyond its end.
+type tearingFS struct {
+	vfs.FS
+	tears []int
+}
+
+func (fs *tearingFS) Create(label vfs.Label, name string) (vfs.File, error) {
+	f, err := fs.FS.Create(label, name)
+	return tearingFile{f, fs}, err
+}
+
+func (fs *tearingFS) Open(name string) (vfs.File, error) {
+	f, err := fs.FS.Open(name)
+	return tearingFile{f, fs}, err
+}
+
+type tearingFile struct {
+	vfs.File
+	fs *tearingFS
+}
+
+func (f tearingFile) WriteAt(label vfs.Label, b []byte, offset int64) (int, error) {
+	if label != "bookmark.write" || len(f.fs.tears) == 0 {
+		return f.File.WriteAt(label, b, offset)
+	}
+	end := f.fs.tears[0]
+	f.fs.tears = f.fs.tears[1:]
+	if end == 0 || end >= len(b) {
+		return f.File.WriteAt(label, b, offset)
+	}
+	n, _ := f.File.WriteAt(label, b[:end], offset)
+	return n, vfs.ErrNoSpace
 }
 
 // Open fails if the file purge.gen, which records a completed purge, has a higher generation than
