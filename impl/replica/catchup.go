@@ -179,13 +179,13 @@ func (m *member) previewJournal() (_ discard.Record, settled op.Generation, err 
 	return p.run()
 }
 
-// skipDue reports whether the replica has a target, and may skip now.
+// skipDue reports whether the replica has a target, and may skip now. It may still be recovering, because the snapshot
+// that follows the skip also covers every op whose effect is on its disk.
 func (m *member) skipDue() bool {
 	if m.disk.skipping.target == nil || m.download.pulling() { // a snapshot that fits is better
 		return false
 	}
-	f := m.eng.Facts()
-	return m.atRest() && f.Pending == nil && m.ops.applied >= f.Front // the engine must need nothing of the journal
+	return m.atRest() && m.eng.Facts().Pending == nil
 }
 
 // skipStep checkpoints the applied ops, or else skips and restarts Raft behind the gap. An error of the journal stops the replica.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,6 +10,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/transfer"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
@@ -94,6 +96,37 @@ func TestRemovalCommitsWithAFollowerWhoseNextOpIsCompacted(t *testing.T) {
 	c.setFree(small, smallReserve/2)
 	c.bootSmall(small)
 	c.remove(deleteBelow(19), 19, 20, c.passTicks)
+}
+
+// recoveringFollower returns a cluster with 40 messages. One follower's segments have lost the first 30, and another program
+// has taken their room. Its disk has kept a later bookmark, so it stays recovering. It never got the last 10 messages, and
+// the other follower is down.
+func recoveringFollower(t *testing.T) (c *cluster, small int) {
+	c = newClusterOf(t, 3, func(cfg *Config) { smallFiles(Advance)(cfg); cfg.SegmentBytes = 1 << 20 })
+	c.elect()
+	small = c.leader()%3 + 1
+	c.appendNumbered(30)
+	require.Equal(t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, Key: op.Key{Kind: op.Group, ID: 1}, At: op.Position{Offset: 29}, Bare: true}).Code)
+	c.passTicks(c.cfg.HeartbeatTicks)
+	c.replicas[small-1] = nil
+	c.disks[small-1].PowerLossKeeping(func(x crashfs.Change) bool { return !strings.Contains(x.Path, "seg-") })
+	c.appendNumbered(10)
+	c.passTicks(c.cfg.HeartbeatTicks)
+	c.crash(6-small-c.leader(), false)
+	c.setFree(small, smallReserve/8)
+	c.bootSmall(small)
+	c.passTicks(c.cfg.HeartbeatTicks)
+	v := c.replicas[small-1].View()
+	require.True(t, v.AwaitsRoom && v.Facts.Applied < v.Facts.Front)
+	return c, small
+}
+
+func TestRemovalCommitsWithAFollowerWithoutRoomToRecover(t *testing.T) {
+	crashAtEveryCall(t, func(arm func(*cluster, int) func(int)) {
+		c, small := recoveringFollower(t)
+		c.remove(deleteBelow(39), 39, 40, arm(c, small))
+		require.NoError(t, c.replicas[small-1].Report().Suspect)
+	})
 }
 
 func TestSkipSurvivesCrashes(t *testing.T) {
