@@ -67,9 +67,9 @@ type evidence struct {
 	// These are reasons why the log may not count; see damage.go. lostMember is the member whose files were lost.
 	lost, misled, discarded bool
 	lostMember              uint64
-	// While discarded is set, removal is the op of the last discard, and lacksRemoval says whether the journal lacked one at its
+	// While discarded is set, removal is that of the last discard, and lacksRemoval says whether the journal lacked one at its
 	// discard, or had a gap at a boot.
-	removal      op.Number
+	removal      removal
 	lacksRemoval bool
 
 	// sealedWithLog is the last incarnation at whose end the log was not missing; see recovery.go.

@@ -9,6 +9,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -59,12 +60,24 @@ func (k *inspector) checkFloor(m *machine, h int, announcement *raftpb.Message) 
 	}
 }
 
+// A removal is what a discard anticipates: the messages below an offset of a generation are gone by some op. If the replica
+// has learned that from a snapshot, op is the snapshot's, and an earlier op may already remove them.
+type removal struct {
+	op         op.Number
+	generation op.Generation
+	offset     op.Offset
+}
+
+func (r removal) appliedIn(f *engine.Facts) bool {
+	return f.Generation > r.generation || f.Generation == r.generation && f.Start >= r.offset
+}
+
 // followDiscard takes the event of a discard. Only one whose removal is not in the journal excuses the log.
 func (k *inspector) followDiscard(e *observe.Event) {
 	m, log := &k.machines[e.Replica], &k.shards.lines[e.Partition].commits
 	s := &m.members[e.Partition]
 	x := &s.evidence
-	x.discarded, x.removal = true, e.Op
+	x.discarded, x.removal = true, removal{e.Op, e.Generation, e.Offset}
 	x.lacksRemoval = x.lacksRemoval || !x.holdsCommitted(m.ID, m.Disk, e.Op-s.Shift, log.termOf(x.current().incarnation, e.Op))
 	s.probeNext = true
 	if committed := max(s.Replica.View().Committed, log.last); e.Op > committed {
@@ -93,8 +106,8 @@ func (e *evidence) gaveUp(id int, disk *crashfs.Disk) bool {
 // The log that counts for a joining member is that of its predecessor, which has messages of its own.
 func (e *evidence) checkRemovalReported(report replica.Standing, v *replica.View) error {
 	last := e.current().base - 1 + report.Evidence.Last
-	if !e.discarded || v.Joining || !v.Compacted || !report.Evidence.Intact || report.Copied || last >= e.removal {
+	if !e.discarded || v.Joining || !v.Compacted || !report.Evidence.Intact || report.Copied || last >= e.removal.op || e.removal.appliedIn(&v.Facts) {
 		return nil
 	}
-	return fmt.Errorf("its log counts as intact and ends at op %d, but it has discarded messages that op %d removes", last, e.removal)
+	return fmt.Errorf("its log counts as intact and ends at op %d, but it has discarded messages that op %d removes", last, e.removal.op)
 }

@@ -53,7 +53,7 @@ func (k *inspector) trySeals(m *machine, h int) {
 	}
 	x.discarded = x.discarded && (v.Discarded || v.Skips || v.Sealed || v.Copying || v.Joining)
 	if !x.discarded {
-		x.removal, x.lacksRemoval = 0, false
+		x.removal, x.lacksRemoval = removal{}, false
 	}
 	damaged := x.lost || x.misled || len(m.scars) > 0
 	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged, discarded: x.discarded}
