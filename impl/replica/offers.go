@@ -35,7 +35,7 @@ type offers struct {
 	trace    *tracer
 
 	sender     *transfer.Sender // nil before the first request
-	generation op.Generation    // of the latest offer
+	askedIn    op.Generation    // this replica's generation when a follower last asked for a snapshot
 	catchingUp []catchUp
 }
 
@@ -120,7 +120,7 @@ func (o *offers) isForBase(request *Message) bool { return request.Base != nil &
 func (o *offers) serve(from *Message, s *supplier) error {
 	q, member, committed := from.Transfer.Request, from.Member, op.Number(0)
 	if !o.isForBase(from) {
-		committed = o.ops.committed
+		committed, o.askedIn = o.ops.committed, s.state.Facts().Generation
 		if o.sender == nil || !o.sender.Holds(member) {
 			if err := s.standing.Check(); err != nil {
 				return o.cannotOffer(err)
@@ -155,7 +155,6 @@ func (o *offers) serve(from *Message, s *supplier) error {
 		if m, err = o.sender.Offer(member, s.state, termOf); err != nil {
 			return o.cannotOffer(err)
 		}
-		o.generation = m.Point.Generation
 		o.trace.emit(observe.Event{Action: observe.OfferTransfer, Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary, Last: committed})
 	}
 	o.send(from.From, o.sender.Describe(member, q))

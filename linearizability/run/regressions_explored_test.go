@@ -73,6 +73,13 @@ var exploredRegressions = []regression{
 		shows:    []string{"lacking-room", "Discard", "OfferTransfer", "stop-requests"},
 	},
 	{
+		name:     "a restarted leader of reset-record has purges left, and its only follower needs a snapshot",
+		settings: Settings{Seed: 41000081, Explore: true},
+		plan:     "restarted-leader-with-purges.json",
+		shows:    []string{"stay-down", "leader recovering: PurgeComplete", "PurgeComplete, RefuseTransfer recovering", "CommitInstall"},
+		expected: true,
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",

@@ -27,6 +27,8 @@ type regression struct {
 	edit func(*faults.Plan)
 	// shows lists what the run must reach, in the words of shownBy.
 	shows []string
+	// expected is set if the run also shows known flaws of its design, so that it has only expected violations.
+	expected bool
 }
 
 // Each run passes, and still reaches the states for which it was pinned. If a change of the simulator moves a run away from
@@ -36,7 +38,11 @@ func TestRegressions(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := c.run(t)
 			_, reason := r.FirstFailure()
-			require.Equal(t, verdict.Pass, r.Verdict, "%s\n%s", reason, r.Settings.Replay())
+			if c.expected {
+				require.True(t, r.Expected(), "%s\n%s", reason, r.Settings.Replay())
+			} else {
+				require.Equal(t, verdict.Pass, r.Verdict, "%s\n%s", reason, r.Settings.Replay())
+			}
 			require.NotEmpty(t, c.shows)
 			require.Empty(t, c.missedBy(t, r), "the run no longer shows these\n%s", r.Settings.Replay())
 		})
