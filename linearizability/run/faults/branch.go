@@ -171,7 +171,7 @@ func (b *fork) failCalls() []Fault {
 	rule := faultfs.New(oneOf(r, faultfs.FailBefore, faultfs.FailAfter, faultfs.NoSpace, faultfs.ShortWrite, faultfs.SyncForget))
 	rule.Nth, rule.Times = 1+r.IntN(oneOf(r, 3, 12)), oneOf(r, 1, 1, 2, 0)
 	if rule.Action == faultfs.ShortWrite {
-		rule.Arg = r.IntN(80)
+		rule.Arg = r.IntN(oneOf(r, 80, 320, 1280))
 	}
 	if r.IntN(2) == 0 {
 		rule.Label, rule.Nth = oneOf(r, "journal", "segment", "bookmark", "checkpoint", "purge", "transfer", "replica"), 1+r.IntN(2)
