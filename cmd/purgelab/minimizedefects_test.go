@@ -126,7 +126,7 @@ func TestInterruptedTable(t *testing.T) {
 	require.Equal(t, exitUndecided, execute(ctx, args, &out, &log))
 	rows := strings.SplitAfter(want.String(), "\n")
 	require.Equal(t, rows[0], out.String())
-	require.Equal(t, "purgelab: interrupted at end-from-records: 1 of 2 defects minimized; repeat the command to resume\n", log.String())
+	require.Equal(t, "purgelab: interrupted at end-from-records: 1 of 2 defects minimized; repeat the command to resume\nsee: purgelab help interrupted\n", log.String())
 	before, err := os.ReadFile(tried)
 	require.NoError(t, err)
 
