@@ -92,6 +92,18 @@ func (f *fleet) recovering(h int) bool {
 	return f.machinesWith(h, func(_ *machine, s *slot) bool { return f.votes(s, h) }) < f.o.Replicas
 }
 
+// AwaitsReports reports whether the incarnation of some partition has ended, and a machine is still in it. The next one
+// needs the report of every machine.
+func (f *fleet) AwaitsReports() bool {
+	for _, h := range f.machines[1].current {
+		ended := func(_ *machine, s *slot) bool { return s.exists && s.Incarnation <= f.shards.lines[h].Ended }
+		if h != noShard && f.machinesWith(h, ended) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // votes reports whether the replica in slot s is a voter of partition h's running incarnation. Under reset-record, every replica is.
 func (f *fleet) votes(s *slot, h int) bool {
 	return !f.o.Design.Agrees() || s.evidence.voter && s.Incarnation > f.shards.lines[h].Ended

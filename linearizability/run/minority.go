@@ -79,9 +79,10 @@ func (f *filling) allWhole() bool {
 	return true
 }
 
-// mayBeInDoubt reports whether a machine has restarted while the minority was down.
-func (f *filling) mayBeInDoubt() bool {
-	return f.stopped.ids != nil && f.cluster.Effects.Restarts > f.stopped.restarts
+// needsMinority reports whether the others may have to wait for the machines that are down: a restart can put an append in
+// doubt, and a seal that was on its way ends the incarnation.
+func (f *filling) needsMinority() bool {
+	return f.stopped.ids != nil && (f.cluster.Effects.Restarts > f.stopped.restarts || f.cluster.Faults.AwaitsReports())
 }
 
 func (f *filling) restartMinority() {

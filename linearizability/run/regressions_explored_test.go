@@ -80,6 +80,12 @@ var exploredRegressions = []regression{
 		expected: true,
 	},
 	{
+		name:     "a seal takes effect after a rush has stopped a minority",
+		settings: Settings{Seed: 51003242, Explore: true},
+		plan:     "seal-beside-minority.json",
+		shows:    []string{"seal", "sealed beside down", "NewIncarnation"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",

@@ -126,7 +126,7 @@ func (f *filling) within(ctx context.Context, ticks int64, done func() bool) (st
 		return nil, errUnsound
 	case stuck != nil && f.faulty:
 		f.endFaults()
-	case stuck != nil && f.mayBeInDoubt():
+	case stuck != nil && f.needsMinority():
 		f.restartMinority()
 	case stuck == nil || !f.enlargeIfKept():
 		return stuck, nil
