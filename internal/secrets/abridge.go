@@ -121,4 +121,12 @@ func abridgeMistake(text string) string {
 	return abridge(quotation.ReplaceAllStringFunc(text, abridgeWord), isPlain)
 }
 
-func abridgeWord(text string) string { return abridge(text, isMisspelled) }
+// maxMisspelled is the length beyond which a text is no mistyped name. Each of its words costs a search of the vocabulary.
+const maxMisspelled = 200
+
+func abridgeWord(text string) string {
+	if len(text) > maxMisspelled {
+		return Abridge(text)
+	}
+	return abridge(text, isMisspelled)
+}

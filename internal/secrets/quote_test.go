@@ -59,6 +59,7 @@ func TestAMistakeKeepsAMisspelledWord(t *testing.T) {
 	q := New(Sources{}).Quoter(&Withheld{Show: func(line string) { shown = append(shown, line) }})
 	require.Equal(t, `unheard-of feature "pol-ofset"`, q.Mistake(`unheard-of feature "pol-ofset"`))
 	require.Equal(t, "mesages", q.UnknownWord("mesages"))
+	require.NotContains(t, q.UnknownWord(strings.Repeat("mesages ", 1000)), "mesages")
 	for _, password := range slices.Concat(fromAVault, []string{"hunter2", "sWoRdFiSh"}) {
 		require.Equal(t, `unknown code "denied \"[private]\""`, q.Mistake(`unknown code "denied \"`+password+`\""`))
 		require.Equal(t, Private, q.UnknownWord(password))
