@@ -87,7 +87,18 @@ func (s *followers) noteResponse(m *raftpb.Message) (deliver bool) {
 	if m.GetType() == raftpb.MsgAppResp && !m.GetReject() && !f.stranded && m.GetTerm() == s.raft.term {
 		f.acknowledge(entryID{m.GetIndex(), m.GetTerm()})
 	}
+	if m.GetType() == raftpb.MsgHeartbeatResp && s.raft.leading && !f.stranded && s.anyFull() {
+		s.askToAcknowledge(f)
+	}
 	return !f.full || f.paused == 0 || m.GetType() != raftpb.MsgHeartbeatResp || s.mustSendAppends()
+}
+
+// askToAcknowledge has a follower repeat what it has acknowledged while it was stranded, so that those ops can become safe.
+func (s *followers) askToAcknowledge(f *follower) {
+	match, _ := s.raft.Match(f.member)
+	if uint64(match) > max(f.whole.index, s.safe.index) { // Raft answers an append that begins below its commit index with that index
+		s.out.sendRaft(&raftpb.Message{Type: raftpb.MsgApp.Enum(), From: new(s.raft.id), To: new(f.member), Term: new(s.raft.term)})
+	}
 }
 
 // acknowledge ignores an acknowledgement that a later one has overtaken.

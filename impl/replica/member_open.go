@@ -116,6 +116,12 @@ func (m *member) startConsensus() error {
 	m.proposer = proposer{origin: cfg.Rand.Uint64(), waiting: map[uint64]uint64{}}
 	m.reads.base = cfg.Rand.Uint64() &^ 0xffffffff
 	m.executor = executor{defects: cfg.Defects, origin: m.proposer.origin, eng: m.eng, lineage: l}
+	if d := m.discards.Record(); d != nil {
+		var err error
+		if m.ops.unanswerable, err = m.dir.FirstUnanswerable(m.ops.jr, m.ops.shift, f.Applied, d); err != nil {
+			return err
+		}
+	}
 	return m.startNode()
 }
 

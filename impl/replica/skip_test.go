@@ -291,3 +291,31 @@ func TestLogThatIsStrandedAtAPollIsNotIntact(t *testing.T) {
 	require.False(t, r.Standing().Evidence.Intact)
 	require.False(t, c.lastWord(small).Evidence.Intact)
 }
+
+// The replica lacks the room to reach the poll again, but it must not acknowledge ops as if it could apply them.
+func TestRestartedReplicaKnowsThatItIsStranded(t *testing.T) {
+	c, _, small := strandedAtAPoll(t, 0)
+	c.crash(small, false)
+	c.bootSmall(small)
+	r := c.replicas[small-1]
+	require.True(t, r.View().Stranded)
+	require.False(t, r.Standing().Evidence.Intact)
+}
+
+// The follower has acknowledged the last op while it was stranded, and no later op follows its install. The other follower
+// returns without room, and may skip only once that op is safe.
+func TestOpsBecomeSafeOnceAStrandedFollowerHasASnapshot(t *testing.T) {
+	c, leader, small, other := strandedFollower(t, smallFiles(Advance))
+	lead := c.replicas[leader-1].member()
+	last := uint64(lead.ops.jr.Last())
+	require.Less(t, lead.safe.index, last)
+	c.setFree(small, 1<<20)
+	c.passTicks(2 * idleTicks)
+	require.False(t, c.replicas[small-1].member().ops.needsSnapshot())
+	c.setFree(other, smallReserve/2)
+	c.bootSmall(other)
+	for range 4 * c.cfg.HeartbeatTicks {
+		c.turn(never, func(m *Message) bool { return m.To == other && m.Raft.GetType() == raftpb.MsgApp })
+	}
+	require.Equal(t, last, lead.safe.index)
+}

@@ -66,6 +66,8 @@ type View struct {
 	Discarded bool
 	// Skips is true from when a full disk makes the replica decide to skip committed ops, until a snapshot has replaced them.
 	Skips bool
+	// Stranded is true while only a snapshot can get the replica past a look-up by time in its journal.
+	Stranded bool
 	// Removal is the progress of freeing the space of deleted messages.
 	Removal engine.Removal
 	// Erasing is true while Config.PromptRemoval has yet to drop a journal file that may hold removed messages.
@@ -111,6 +113,7 @@ func (m *member) describe(v *View) {
 	v.NoRoom, v.Discarded = m.disk.noRoom(), m.discards.Record() != nil || m.discards.Saved()
 	v.Erasing = m.upkeep.erasure.ticks > 0 || m.upkeep.erasure.closing > 0
 	v.Skips = m.disk.skipping.target != nil || m.ops.hasGap()
+	v.Stranded = m.ops.unanswerable > m.ops.applied
 }
 
 // TransfersLeadership reports whether the replica is handing its leadership to another. It cannot

@@ -67,11 +67,11 @@ func (f *filling) decidedLogs() (lasts []op.Number) {
 	return lasts
 }
 
-// allWhole reports whether no replica has skipped ops, or has any that it does not know to be committed.
+// allWhole reports whether no replica has skipped ops, is stranded, or has any op that it does not know to be committed.
 func (f *filling) allWhole() bool {
 	for _, p := range f.cluster.Live() {
 		for id := 1; id <= f.settings.Replicas; id++ {
-			if v := f.cluster.Member(id, p).View(); v.Skips || v.Committed < v.Last {
+			if v := f.cluster.Member(id, p).View(); v.Skips || v.Stranded || v.Committed < v.Last {
 				return false
 			}
 		}

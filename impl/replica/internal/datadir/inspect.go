@@ -96,26 +96,31 @@ func (d *Dir) checkSnapshot(name string, jr *journal.Journal) error {
 	if !HoldsRemoval(jr, shift, e.Facts().Applied, discarded) {
 		return fmt.Errorf("%w, but the log lacks op %d, which removes them", errLacksRemoval, discarded.Op)
 	}
-	return d.checkLookUps(jr, shift, e.Facts().Applied, discarded)
+	n, err := d.FirstUnanswerable(jr, shift, e.Facts().Applied, discarded)
+	if n != 0 {
+		return fmt.Errorf("messages were discarded on a full disk: op %d: %w", n, discard.ErrNoLookUp)
+	}
+	return err
 }
 
-// checkLookUps returns an error if no replica could replay a log up to the removal, because an earlier op needs the
-// timestamps of discarded messages. Its arguments are those of HoldsRemoval.
-func (d *Dir) checkLookUps(jr *journal.Journal, shift, applied op.Number, discarded *discard.Record) error {
+// FirstUnanswerable returns the first op of a log before the removal that needs the timestamps of discarded messages, or 0. No
+// replica can replay that op. The arguments are those of HoldsRemoval.
+func (d *Dir) FirstUnanswerable(jr *journal.Journal, shift, applied op.Number, discarded *discard.Record) (op.Number, error) {
 	const batchBytes = 1 << 20
-	for next := max(applied+1, jr.First()+shift); next < discarded.Op; {
-		entries, err := jr.Entries(next-shift, discarded.Op-shift, batchBytes)
+	end := min(discarded.Op, jr.Last()+shift+1)
+	for next := max(applied+1, jr.First()+shift); next < end; {
+		entries, err := jr.Entries(next-shift, end-shift, batchBytes)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		for i := range entries {
 			if _, err := discarded.Find(next); err != nil && d.LooksUpByTime(&entries[i]) {
-				return fmt.Errorf("messages were discarded on a full disk: %w", err)
+				return next, nil
 			}
 			next++
 		}
 	}
-	return nil
+	return 0, nil
 }
 
 // HoldsRemoval reports whether a log includes the op that removes some discarded messages. shift converts the
