@@ -53,6 +53,23 @@ func TestSearchIsTheSameOnAnyCoresAndAfterInterrupts(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
+func TestSweepRepeatsABranchOnAnyReplicaOfItsSeed(t *testing.T) {
+	for seed := uint64(1); seed <= 200; seed++ {
+		s := Settings{Seed: seed, Explore: true, Ops: 10, Partitions: 1}
+		drawn := s
+		require.NoError(t, drawn.Draw())
+		s.Seed, s.Branches = 0, "100:5::1"
+		sum, err := (&Sweep{Settings: s, From: seed, To: seed}).Run(t.Context())
+		if drawn.Replicas == 5 {
+			require.NoError(t, err)
+			require.Equal(t, 1, sum.Runs)
+			return
+		}
+		require.ErrorContains(t, err, "expected a replica from 1 to")
+	}
+	t.Fatal("no seed has five replicas")
+}
+
 func TestBadSearches(t *testing.T) {
 	for want, w := range map[string]Sweep{
 		"expected a budget from 1 to":          {Budget: -1},

@@ -52,7 +52,13 @@ func (s *Settings) completeVaried() error {
 		s.narrowExplored()
 	}
 	d := s.drawn()
+	d.Branches = ""
 	if err := d.Complete(); err != nil {
+		return err
+	}
+	// Another seed may choose more replicas, and Draw checks the branches again.
+	d.Branches, d.Replicas = s.Branches, cmp.Or(s.Replicas, 5)
+	if err := d.checkBranches(); err != nil {
 		return err
 	}
 	s.Plan, s.Timeout = d.Plan, d.Timeout
