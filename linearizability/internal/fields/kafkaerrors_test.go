@@ -3,6 +3,7 @@ package fields
 import (
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -97,6 +98,13 @@ func TestErrorsAsClientsPrintThem(t *testing.T) {
 // A history holds an error as the filter of passwords has left it.
 func TestNamesOfErrorsAreNotTakenForPasswords(t *testing.T) {
 	for _, name := range slices.Concat(kafkaErrorNames, pythonExceptions, slices.Collect(maps.Keys(kafkaErrorAliases)), slices.Collect(maps.Keys(librdkafkaErrors))) {
+		assert.Equal(t, name, secrets.Abridge(name))
+	}
+	table, err := os.ReadFile("testdata/client-errors.tsv")
+	require.NoError(t, err)
+	constants := regexp.MustCompile(`\b[A-Z]*(_[A-Z]+)+\b`).FindAllString(string(table), -1)
+	require.NotEmpty(t, constants)
+	for _, name := range append(constants, librdkafkaUnknown, "RD_KAFKA_RESP_ERR_UNKNOWN") {
 		assert.Equal(t, name, secrets.Abridge(name))
 	}
 }
