@@ -86,6 +86,12 @@ var exploredRegressions = []regression{
 		shows:    []string{"seal", "sealed beside down", "NewIncarnation"},
 	},
 	{
+		name:     "a rush stops no minority while one follower is stranded and another is full",
+		settings: Settings{Seed: 51001048, Explore: true},
+		plan:     "stranded-before-minority.json",
+		shows:    []string{"stranded", "lacking-room", "Discard"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",
