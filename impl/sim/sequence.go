@@ -17,10 +17,10 @@ import (
 
 // Sequences is an optional interface of a workload or a checker. SequenceLost tells it that a power
 // loss of all machines has erased a partition's Raft log, so that log indexes start over. The
-// simulator then tracks the partition under a new ID, and passes both the old and the new one. g is
-// the generation of the last purge, which survives.
+// simulator then tracks the partition under a new ID, and passes both the old and the new one. recorded has
+// the generation of the last purge on each readable disk. The checker is told before the workload.
 type Sequences interface {
-	SequenceLost(at int64, from, to op.Partition, g op.Generation)
+	SequenceLost(at int64, from, to op.Partition, recorded ...op.Generation)
 }
 
 // volatile reports whether the run's design and durability policy lose the Raft log when all
@@ -62,7 +62,7 @@ func (c *Cluster) beginSequence(h int) {
 	c.Effects.Sequences++
 	c.shards.list[to] = c.shards.list[h]
 	c.shards.after[h] = to
-	g := op.Generation(0)
+	var recorded []op.Generation
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
 		c.trace.of[id][h].Observe(observe.Event{Action: observe.BeginSequence})
@@ -70,13 +70,13 @@ func (c *Cluster) beginSequence(h int) {
 		at := c.shards.list[h]
 		n, err := m.PurgedTo(at.partition, at.incarnation)
 		if err == nil { // otherwise the replica will refuse to boot
-			g = max(g, n)
+			recorded = append(recorded, n)
 		}
 	}
 	c.trace.noteIntent(1, to, c.trace.intended[h]) // the plane's intents survive
-	for _, who := range []any{c.script, c.o.Watch} {
+	for _, who := range []any{c.o.Watch, c.script} {
 		if s, ok := who.(Sequences); ok {
-			s.SequenceLost(c.now/Millisecond, op.Partition(h), op.Partition(to), g)
+			s.SequenceLost(c.now/Millisecond, op.Partition(h), op.Partition(to), recorded...)
 		}
 	}
 	if s, ok := c.script.(Mover); ok {

@@ -92,6 +92,12 @@ var exploredRegressions = []regression{
 		shows:    []string{"stranded", "lacking-room", "Discard"},
 	},
 	{
+		name:     "all machines of reset-record lose power when only the leader has made a purge",
+		settings: Settings{Seed: 52000826, Explore: true},
+		plan:     "purge-on-one-disk.json",
+		shows:    []string{"crash-at", "PowerLoss, BeginSequence"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",

@@ -217,20 +217,17 @@ func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
 // restarts its log indexes, after all machines have lost power.
 //
 // The history treats the restarted log as a new partition; the two op.Partition arguments are the old
-// and the new number. The new partition's history begins with g, the last purge that survived. Each
-// unfinished purge follows with an unknown outcome, because it may still take effect.
-func (s *script) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
-	if g > 0 {
-		s.rec.Invoke(succession.Process(to), at, &op.Request{Kind: op.Purge, Partition: to, Intent: g})
-		s.rec.Answer(succession.Process(to), at, &op.Reply{Position: op.Position{Incarnation: 1, Generation: g}})
-	}
+// and the new number. The new partition's history begins with the last purge that must have survived. Each
+// later purge follows with an unknown outcome, because it may still take effect.
+func (s *script) SequenceLost(at int64, from, to op.Partition, _ ...op.Generation) {
+	g := s.check.ResumesIn(to)
+	succession.Resume(&s.rec, at, to, op.Position{Incarnation: 1, Generation: g})
 	for _, c := range s.purges[from] {
 		intent := c.Request.Intent
 		if intent != 0 && intent <= g || intent == 0 && c.MetaSession == 0 {
 			continue
 		}
-		s.rec.Invoke(succession.Process(to), at, &op.Request{Kind: op.Purge, Partition: to, Intent: intent})
-		s.rec.Unknown(succession.Process(to), at, intent, "its partition lost its op numbers")
+		succession.CarryPurge(&s.rec, at, to, intent)
 		if intent == 0 {
 			s.abandoned = append(s.abandoned, abandonedPurge{s.rec.Last(), c})
 		}

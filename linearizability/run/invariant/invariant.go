@@ -105,6 +105,8 @@ type reference struct {
 	digests    map[op.Number]*digest
 	// removedEarlier holds the messages that acknowledged requests had removed from earlier incarnations.
 	removedEarlier map[op.Payload]removedMessage
+	// resumesIn is the result of Checker.ResumesIn.
+	resumesIn op.Generation
 	// With an Audit: the session table, and the highest intent that a replica has settled.
 	table   tableModel
 	settled op.Generation

@@ -19,9 +19,16 @@ func (c *Checker) Sound() { c.sound = true }
 //
 // The new indexes would collide with those already recorded. So the checker tracks the partition
 // under a new ID, the second of the two given, and carries over only each replica's purge progress.
-func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
+// recorded has the generation of the last purge on each readable disk.
+func (c *Checker) SequenceLost(at int64, from, to op.Partition, recorded ...op.Generation) {
 	c.now = at
 	p, next := c.parts[from], c.parts[to]
+	var g op.Generation
+	if len(recorded) > 0 {
+		g = slices.Max(recorded)
+		shown := max(p.resumesIn, p.clients.now.gen, p.clients.removals.all.Generation)
+		next.resumesIn = max(slices.Min(recorded), min(shown, g))
+	}
 	if c.promises != [2]bool{true, true} {
 		c.occurred(scope{cause: journalLost, partition: from, gen: g}, at)
 	}
@@ -44,3 +51,8 @@ func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation)
 		c.resets[next.id].origins[i].beforeRenumbering = slices.Concat(o.beforeRenumbering, o.stored)
 	}
 }
+
+// ResumesIn returns the lowest generation that a partition may show after SequenceLost has given it the ID p. A purge
+// counts if every disk has it, or if one has and a client has seen its generation. Any other may take effect later:
+// if only replica 1 has made purge 5 and has told nobody, replicas 2 and 3 may first serve generation 4.
+func (c *Checker) ResumesIn(p op.Partition) op.Generation { return c.parts[p].resumesIn }

@@ -13,19 +13,19 @@ import (
 // outcomes.
 //
 // The history records the restarted log as a separate partition, so that it is checked on its own.
-// That partition's history begins with the last purge that is on disk.
+// That partition's history begins with the last purge that must have survived.
 func (w *partition) checkSequenceLoss() {
 	if !host.Volatile(w.design, w.policy) {
 		return
 	}
-	g := op.Generation(0)
+	var recorded []op.Generation
 	for _, n := range w.nodes[1:] {
 		if !n.Off {
 			return
 		}
 		if found, err := n.PurgedTo(w.Partition, n.Incarnation); err == nil {
 			// A replica with an error here will refuse to boot.
-			g = max(g, found)
+			recorded = append(recorded, found)
 		}
 		sink{w, n.ID, w.shard}.Observe(observe.Event{Action: observe.BeginSequence})
 	}
@@ -36,15 +36,12 @@ func (w *partition) checkSequenceLoss() {
 	w.Queue, w.committed = nil, 0
 	old := w.shard
 	w.shard = w.newShard()
-	w.watch.SequenceLost(w.now, old, w.shard, g)
-	if g > 0 {
-		w.rec.Invoke(succession.Process(w.shard), w.now, &op.Request{Kind: op.Purge, Partition: w.shard, Intent: g})
-		w.rec.Answer(succession.Process(w.shard), w.now, &op.Reply{Position: op.Position{Incarnation: w.latest, Generation: g}})
-	}
+	w.watch.SequenceLost(w.now, old, w.shard, recorded...)
+	g := w.watch.ResumesIn(w.shard)
+	succession.Resume(&w.rec, w.now, w.shard, op.Position{Incarnation: w.latest, Generation: g})
 	for _, in := range w.intents {
 		if in.Generation > g {
-			w.rec.Invoke(succession.Process(w.shard), w.now, &op.Request{Kind: op.Purge, Partition: w.shard, Intent: in.Generation})
-			w.rec.Unknown(succession.Process(w.shard), w.now, in.Generation, "its partition lost its op numbers")
+			succession.CarryPurge(&w.rec, w.now, w.shard, in.Generation)
 		}
 	}
 }

@@ -29,13 +29,8 @@ func (m *machine) restartOpNumbers() {
 	c.invariants.SequenceLost(c.now(), c.partition, c.partition+1, g)
 	c.partition++
 	c.client.session = 0
-	process := succession.Process(c.partition)
-	if g > 0 {
-		c.history.Invoke(process, c.now(), &op.Request{Kind: op.Purge, Partition: c.partition, Intent: g})
-		c.history.Answer(process, c.now(), &op.Reply{Position: op.Position{Incarnation: 1, Generation: g}})
-	}
+	succession.Resume(&c.history, c.now(), c.partition, op.Position{Incarnation: 1, Generation: g})
 	for intent := g + 1; intent <= c.client.intent; intent++ {
-		c.history.Invoke(process, c.now(), &op.Request{Kind: op.Purge, Partition: c.partition, Intent: intent})
-		c.history.Unknown(process, c.now(), intent, "its partition lost its op numbers")
+		succession.CarryPurge(&c.history, c.now(), c.partition, intent)
 	}
 }
