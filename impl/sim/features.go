@@ -118,6 +118,7 @@ type features struct {
 
 type waiter struct {
 	cue  Cue
+	by   int // 0 for any replica
 	call func()
 }
 
@@ -132,17 +133,19 @@ func newFeatures(machines *fleet, leaders []int) *features {
 // Visits returns the features that the run has shown, in the order of their first occurrence. It needs Options.Features.
 func (c *Cluster) Visits() []Visit { return slices.Clip(c.features.visits) }
 
-// AtCue calls f right after the next step in which any replica gives the cue. It needs Options.Features.
-func (c *Cluster) AtCue(cue Cue, f func()) {
-	c.features.waiting = append(c.features.waiting, waiter{cue, f})
+// AtCue calls f right after the next step in which machine by, or any machine if that is 0, gives the cue. It needs
+// Options.Features.
+func (c *Cluster) AtCue(cue Cue, by int, f func()) {
+	c.features.waiting = append(c.features.waiting, waiter{cue, by, f})
 }
 
-func (f *features) give(cue Cue) {
+func (f *features) give(cue Cue, by int) {
 	f.waiting = slices.DeleteFunc(f.waiting, func(w waiter) bool {
-		if w.cue == cue {
+		due := w.cue == cue && (w.by == 0 || w.by == by)
+		if due {
 			f.After(0, w.call)
 		}
-		return w.cue == cue
+		return due
 	})
 }
 
@@ -172,7 +175,7 @@ func (f *features) followStates(m *machine, h int, significant bool) {
 		cues = append(cues, Cue(leaving+name))
 	}
 	for _, cue := range cues {
-		f.give(cue)
+		f.give(cue, m.ID)
 	}
 	at := Visit{Replica: m.ID, Cue: cues[0]}
 	v := sight{course: course{states: now, inherited: s.course.inherited}, leads: f.leaders[h] == m.ID, other: before}
@@ -224,7 +227,7 @@ func (f *features) followAction(e *observe.Event) {
 	if notable && !slices.Contains(notableActions, e.Action) {
 		return
 	}
-	f.give(Cue(e.Action))
+	f.give(Cue(e.Action), e.Replica)
 	h, past := int(e.Partition), &f.machines[e.Replica].members[e.Partition].course
 	past.inherited = past.inherited || e.Action == observe.NewIncarnation
 	v := sight{course: *past, leads: f.leaders[h] == e.Replica, action: e.Action, kind: e.Kind}
@@ -255,7 +258,7 @@ func (c *Cluster) followBrokenCall(m *machine, e *faultfs.Error) {
 		return
 	}
 	c.inspector.trials.forgetCalls(e.Label)
-	f.give(brokenCall)
+	f.give(brokenCall, m.ID)
 	feature := fmt.Sprint(e.Rule.Action, " at ", cmp.Or(string(e.Label), e.Op))
 	if m.booting {
 		feature = "booting: " + feature

@@ -49,6 +49,7 @@ type Links struct {
 
 	transfers   transferFaults
 	lostEntries map[replicaID][]packet // see lateentries.go
+	sent        sentMessages           // see lateduplicates.go
 
 	// What is in flight; an event holds its index.
 	messages     slab[packet]
@@ -116,6 +117,9 @@ type packet struct {
 
 // sendMessage sends a message between replicas. Messages are immutable, so duplicates share memory.
 func (n *Links) sendMessage(p packet) {
+	if n.o.LateDuplicates {
+		n.sent.keep(&p)
+	}
 	if p.m.Transfer != nil {
 		p = n.injectTransferFaults(p)
 	}

@@ -88,7 +88,7 @@ func (k *inspector) checkShutdown(m *machine, h int, last op.Number) error {
 	disk.PowerLossAs(nil)
 	cfg.Sink, cfg.Executed, cfg.Damaged = nil, nil, nil
 	cfg.BootID++
-	r, err := k.recoverFrom(disk, cfg, false)
+	r, err := k.recoverFrom(disk.FS(), cfg, false)
 	if err != nil {
 		return fmt.Errorf("it would not recover from its orderly shutdown: %w", err)
 	}

@@ -36,7 +36,7 @@ type trialDisk struct {
 func (k *inspector) newTrialDisk(m *machine, h int, copied *crashfs.Disk) *trialDisk {
 	s := &m.members[h]
 	d := &trialDisk{Disk: copied, evidence: s.evidence, scars: m.scars, config: *s.config, open: k.hosts.Open, rand: k.prober.rand, alone: k.o.Replicas == 1}
-	d.ledgers = slices.Clone(d.ledgers)
+	d.ledgers, d.home = slices.Clone(d.ledgers), path.Join(d.config.Dir, s.Replica.View().Home)
 	d.config.Rand, d.config.Sink, d.config.Executed, d.config.Damaged = Split(k.o.Seed, "trial-seal"), nil, nil, nil
 	return d
 }
@@ -72,6 +72,9 @@ func (d *trialDisk) restartOn(fs vfs.FS) error {
 	d.noteDoubts(d.config.ID, d.Disk, d.scars, d.config.Damaged != nil)
 	d.config.FS = fs
 	_, err := d.open(d.config)
+	if err == nil {
+		d.config.Damaged = nil // a replica is told of it only until it has started
+	}
 	return err
 }
 

@@ -22,6 +22,12 @@ import (
 // MakeTrials makes firstTrials trials of the present state, and at most maxCallTrials at disk calls.
 const firstTrials, maxCallTrials = 3, 32
 
+// Half of the trial recoveries follow up to maxTears restarts with torn writes.
+const maxTears = 3
+
+// StorageParts has the first word of the labels of a replica's disk calls, one for each kind of file or step.
+var StorageParts = []string{"journal", "segment", "bookmark", "checkpoint", "purge", "transfer", "replica"}
+
 // callTrials chooses the disk calls at which trials are made.
 type callTrials struct {
 	until int64
@@ -88,16 +94,21 @@ func (k *inspector) tryCopy(m *machine, h int, x image) {
 	if s.Replica == nil || m.foreign != nil || s.Replica.View().Sealed { // checkSeal checks the report of a sealed one
 		return
 	}
+	r := k.prober.rand
 	if k.mayProbe(m) {
-		k.probe(m, h, x.disk.Clone())
+		k.probeAfterTears(m, h, x.disk.Clone(), r.IntN(2)*maxTears)
 	}
 	mayRestart := m.store == nil // a restart would use the real store
 	if !k.o.Design.Agrees() || x.amidStep && !mayRestart {
 		return
 	}
-	r, d := k.prober.rand, k.newTrialDisk(m, h, x.disk)
+	d := k.newTrialDisk(m, h, x.disk)
 	d.ledgers = slices.Clone(x.ledgers)
-	steps := [][]trialStep{nil, {powerLoss}, {tornPowerLoss}}[r.IntN(3)]
+	beginnings := [][]trialStep{nil, {powerLoss}, {tornPowerLoss}}
+	if mayRestart && !x.amidStep && s.evidence.voter && !d.alone {
+		beginnings = append(beginnings, []trialStep{wrongRead, restart})
+	}
+	steps := beginnings[r.IntN(len(beginnings))]
 	if mayRestart {
 		steps = append(steps, drawRestarts(r, x.amidStep)...)
 	}

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"path"
 	"strings"
 
 	"purgelab/impl/observe"
@@ -61,19 +60,19 @@ func (k *inspector) trySeals(m *machine, h int) {
 		return
 	}
 	k.sealsTried[point] = true
-	report := k.trySeal(m, h, &v)
+	report := k.trySeal(m, h)
 	log := report.Evidence
 	if err := x.checkRemovalReported(report, &v); err != nil && after == observe.Checkpoint {
 		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: shortLogCounts.after(describeTrial(nil))})
 	}
 	if after == observe.CommitInstall || after == observe.Joined { // the log has moved to another directory
-		if found := k.trySeal(m, h, &v, corruptMember).Evidence; log.Above(found) {
+		if found := k.trySeal(m, h, corruptMember).Evidence; log.Above(found) {
 			err := fmt.Errorf("it does not offer its readable log, which ends at index %d of term %d, to the next incarnation", log.Last, log.Term)
 			k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: logNotReported.after(describeTrial([]trialStep{corruptMember}))})
 		}
 	}
 	if after == observe.Checkpoint && x.discarded {
-		k.trySeal(m, h, &v, powerLoss)
+		k.trySeal(m, h, powerLoss)
 	}
 	var trials [][]trialStep
 	switch {
@@ -84,15 +83,13 @@ func (k *inspector) trySeals(m *machine, h int) {
 		trials = firstFailures
 	}
 	for _, steps := range trials {
-		k.trySeal(m, h, &v, steps...)
+		k.trySeal(m, h, steps...)
 	}
 }
 
-// trySeal makes one trial seal of a replica whose view is v, and returns the report that it has checked.
-func (k *inspector) trySeal(m *machine, h int, v *replica.View, steps ...trialStep) replica.Standing {
-	d := k.newTrialDisk(m, h, m.copyDisk())
-	d.home = path.Join(d.config.Dir, v.Home)
-	return k.sealCopy(m, h, d, steps)
+// trySeal makes one trial seal of a replica, and returns the report that it has checked.
+func (k *inspector) trySeal(m *machine, h int, steps ...trialStep) replica.Standing {
+	return k.sealCopy(m, h, k.newTrialDisk(m, h, m.copyDisk()), steps)
 }
 
 // sealCopy takes a copy of a replica's disk through some steps, seals it, and returns the report that it has checked.

@@ -184,7 +184,10 @@ func faultText(f *faults.Fault) string {
 	if f.When != "" {
 		words += ", at the next " + string(f.When)
 	}
-	if slices.Contains([]faults.Kind{faults.Seal, faults.StayDown, faults.StopRequests, faults.PurgeNext, faults.Reseed}, f.Kind) {
+	if f.By != 0 {
+		words += fmt.Sprintf(" of replica %d", f.By)
+	}
+	if slices.Contains([]faults.Kind{faults.RepeatMessages, faults.Seal, faults.StayDown, faults.StopRequests, faults.PurgeNext, faults.Reseed}, f.Kind) {
 		return words
 	}
 	return fmt.Sprintf("%s, for %d ms", words, f.For)

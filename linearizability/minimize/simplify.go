@@ -203,7 +203,7 @@ func withReplicas(c *runCase, n int) *runCase {
 		return nil
 	}
 	for _, f := range c.plan.Faults {
-		if len(f.Replicas) > n || slices.ContainsFunc(f.Replicas, func(id int) bool { return id > n }) {
+		if f.By > n || len(f.Replicas) > n || slices.ContainsFunc(f.Replicas, func(id int) bool { return id > n }) {
 			return nil
 		}
 	}

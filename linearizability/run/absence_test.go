@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
@@ -97,4 +98,51 @@ func TestOpsWithoutMessagesMustArriveWhileDisksStayFull(t *testing.T) {
 		require.Less(t, s.Seed, uint64(20), "no run has noticed the replica")
 	}
 	requirePass(t, s)
+}
+
+// The replica misses the entries that follow a pause of three seconds, which only the writes on full disks have.
+func TestOpsMustStillArriveAfterDisksHaveStayedFull(t *testing.T) {
+	s := Settings{Ops: 20, Clients: 2, Design: "advance", Tune: "disk-kib=256,rushes=1,election-ticks=10"}
+	s.Plan = planOf(faults.Fault{When: "full", Kind: faults.StopRequests})
+	for s.Seed = 1; ; s.Seed++ {
+		require.Less(t, s.Seed, uint64(20), "no run has noticed the replica")
+		heartbeats := int64(0)
+		afterPause := func(m *raftpb.Message) bool {
+			switch {
+			case m.GetType() == raftpb.MsgHeartbeat:
+				heartbeats++
+			case heartbeats < 3000*sim.Millisecond/sim.Tick/host.HeartbeatTicks && len(m.GetEntries()) > 0:
+				heartbeats = 0
+			}
+			return heartbeats > 0 && len(m.GetEntries()) > 0
+		}
+		if failedCheck(t, s, afterPause) == "ops-withheld" {
+			break
+		}
+	}
+	requirePass(t, s)
+}
+
+// The network of this run neither duplicates nor delays messages.
+func TestOldMessagesArriveAgain(t *testing.T) {
+	votesAfterAppends := func(p *faults.Plan) (n int) {
+		appends := 0
+		s := Settings{Seed: 1, Ops: 60, Clients: 2, Tune: "election-ticks=10", Plan: p}
+		require.Empty(t, failedCheck(t, s, func(m *raftpb.Message) bool {
+			switch kind := m.GetType(); {
+			case kind == raftpb.MsgApp || kind == raftpb.MsgAppResp:
+				appends++
+			case appends > 10 && (kind == raftpb.MsgVote || kind == raftpb.MsgVoteResp):
+				n++
+			}
+			return false
+		}))
+		return n
+	}
+	require.Zero(t, votesAfterAppends(planOf()))
+	var repeats []faults.Fault
+	for draw := range uint64(4) {
+		repeats = append(repeats, faults.Fault{At: 600, Kind: faults.RepeatMessages, Replicas: []int{3}, Draw: draw})
+	}
+	require.Positive(t, votesAfterAppends(planOf(repeats...)))
 }

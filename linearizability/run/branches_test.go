@@ -66,6 +66,14 @@ func TestFaultWaitsForItsCue(t *testing.T) {
 	require.Equal(t, r.Trace[firstEvent(t, r, observe.Joined)].Time, r.Trace[firstEvent(t, r, observe.ProcessCrash)].Time)
 }
 
+func TestFaultWaitsForTheCueOfItsOwnReplica(t *testing.T) {
+	crashes := func(by int) int {
+		return requirePass(t, rejoining(faults.Fault{When: "Joined", By: by, For: 10, Kind: faults.ProcessCrash, Replicas: []int{3}})).Faults[faults.ProcessCrash]
+	}
+	require.Equal(t, 1, crashes(2))
+	require.Zero(t, crashes(1))
+}
+
 func TestSealAtAStateBeginsANewIncarnation(t *testing.T) {
 	r := requirePass(t, rejoining(faults.Fault{When: "joining", Kind: faults.Seal}))
 	require.Equal(t, 1, r.Faults[faults.Seal])
@@ -143,16 +151,28 @@ func TestReseedChangesTheRestOfARunAfterItsFaultsHaveEnded(t *testing.T) {
 func TestTrialsFailRestartsAndDamageFiles(t *testing.T) {
 	for _, c := range []struct {
 		trial string
-		spoil func(*replica.Replica, error) error
+		spoil func(replica.Config, *replica.Replica, error) error
 	}{
-		{"a disk error within a restart", func(_ *replica.Replica, err error) error {
-			if errors.Is(err, faultfs.ErrInjected) {
+		{"a disk error within a restart", func(_ replica.Config, _ *replica.Replica, err error) error {
+			if fault, ok := errors.AsType[*faultfs.Error](err); ok && fault.Rule.Action == faultfs.FailBefore {
 				return errors.New("an error that has lost its cause")
 			}
 			return err
 		}},
-		{"corruption of", func(r *replica.Replica, err error) error {
-			if err == nil && r.Report().Suspect != nil {
+		{"torn writes in restarts", func(_ replica.Config, _ *replica.Replica, err error) error {
+			if fault, ok := errors.AsType[*faultfs.Error](err); ok && fault.Rule.Action == faultfs.ShortWrite {
+				return errors.New("an error that has lost its cause")
+			}
+			return err
+		}},
+		{"a stop on a wrong read", func(cfg replica.Config, _ *replica.Replica, err error) error {
+			if err == nil && cfg.Damaged != nil {
+				return errors.New("it does not rejoin")
+			}
+			return err
+		}},
+		{"corruption of", func(cfg replica.Config, r *replica.Replica, err error) error {
+			if err == nil && r.Report().Suspect != nil && cfg.Damaged == nil {
 				return errors.New("it does not rejoin")
 			}
 			return err
@@ -160,14 +180,16 @@ func TestTrialsFailRestartsAndDamageFiles(t *testing.T) {
 	} {
 		open := func(cfg replica.Config) (sim.Member, error) {
 			r, err := replica.Open(cfg)
-			return r, c.spoil(r, err)
+			return r, c.spoil(cfg, r, err)
 		}
 		s := Settings{Seed: 1, Ops: 60, Tune: "election-ticks=10", Plan: planOf()}
 		plain, err := run(t.Context(), s, open)
 		require.NoError(t, err)
 		require.Empty(t, plain.Violations)
 
-		s.Plan = planOf(faults.Fault{At: 1, For: 2000, Kind: faults.Trials, Replicas: []int{1}})
+		for id := 1; id <= 3; id++ {
+			s.Plan.Faults = append(s.Plan.Faults, faults.Fault{At: 1, For: 2000, Kind: faults.Trials, Replicas: []int{id}})
+		}
 		tried, err := run(t.Context(), s, open)
 		require.NoError(t, err)
 		require.NotEmpty(t, tried.Violations, c.trial)

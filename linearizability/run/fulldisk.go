@@ -91,8 +91,11 @@ func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck 
 	return stuck, err
 }
 
+// phaseStep is a step of a phase. It returns the obstacle if the cluster is stuck.
+type phaseStep func(context.Context) (*sim.Obstacle, error)
+
 // inTurn takes the steps of a phase, until one of them is stuck or fails.
-func inTurn(ctx context.Context, steps ...func(context.Context) (*sim.Obstacle, error)) (stuck *sim.Obstacle, err error) {
+func inTurn(ctx context.Context, steps ...phaseStep) (stuck *sim.Obstacle, err error) {
 	for _, step := range steps {
 		if stuck, err = step(ctx); stuck != nil || err != nil {
 			break

@@ -48,7 +48,7 @@ func (f *filling) stopMinority(ctx context.Context) (stuck *sim.Obstacle, err er
 		return nil, nil
 	}
 	c.Faults.ReturnSpace()
-	return f.rushWith(ctx, rushRequests/3, f.crowdFollowers)
+	return f.rushWith(ctx, &rush{left: rushRequests / 3}, f.crowdFollowers)
 }
 
 // decidedLogs returns the last op of each partition, or nil unless every one has a leader that has committed its whole log.

@@ -17,7 +17,7 @@ import (
 //  2. Between their ordinary requests, all clients append to every partition, poll by time and delete a few messages.
 //     Meanwhile another program takes the free space of some disks, machines crash, and leaders change.
 //  3. In the last rush, a minority of the machines usually stops; see minority.go. If the plan has stopped the requests, that
-//     rush is the last, and the disks may first stay full for some seconds.
+//     rush is the last, and the disks may stay full for some seconds before or after step 4; see stayfull.go.
 //  4. One client purges each partition, while the other program keeps its space. Every replica must catch up.
 //  5. The other program leaves. No disk may stay full. The disks then grow again, and the workload goes on.
 //
@@ -33,8 +33,6 @@ const (
 	rushRequests, rushTicks = 48, 60
 	// faultyTicks is how long a step may take before the faults end.
 	faultyTicks = 300
-	// stayFullTicks is the longest time for which full disks wait for their purge. It outlasts the timers of a replica.
-	stayFullTicks = 500
 )
 
 // errUnsound ends a rush once a fault has corrupted a disk. The replica needs room to rejoin, which no removal makes.
@@ -44,6 +42,9 @@ var errUnsound = errors.New("a disk is corrupt")
 type rush struct {
 	*filling
 	left int // requests
+	// light is set for requests that a full disk takes. They go on although the plan has stopped the workload, and
+	// smallAppends says whether any have messages.
+	light, smallAppends bool
 	// appended has the replies to the appends of this rush, by partition.
 	appended map[op.Partition][]op.Reply
 }
@@ -96,7 +97,7 @@ func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *si
 		c.Faults.ShrinkDisks(f.diskSizes(s.rushDiskBytes()))
 		m.script.paused = true
 		f.lastRush = k == n
-		stuck, err = inTurn(ctx, f.rush, f.stayFull, f.stopMinority, f.purgeAll)
+		stuck, err = inTurn(ctx, f.rush, f.stayFull, f.stopMinority, f.purgeAll, f.stayFull, f.returnSpace)
 		c.Faults.EnlargeDisks()
 		m.script.rush, m.script.orders, f.removals = nil, nil, nil
 		if errors.Is(err, errUnsound) { // a purge without a session must end first, because each of its retries may take effect
@@ -151,13 +152,14 @@ func (f *filling) pass(ctx context.Context, ticks int64, done func() bool) error
 func never() bool { return false }
 
 func (f *filling) rush(ctx context.Context) (*sim.Obstacle, error) {
-	return f.rushWith(ctx, rushRequests, f.disturb)
+	return f.rushWith(ctx, &rush{left: rushRequests}, f.disturb)
 }
 
 // rushWith lets the clients share some requests, and calls disturb at random times.
-func (f *filling) rushWith(ctx context.Context, requests int, disturb func()) (stuck *sim.Obstacle, err error) {
+func (f *filling) rushWith(ctx context.Context, r *rush, disturb func()) (stuck *sim.Obstacle, err error) {
 	c := f.cluster
-	f.script.rush = &rush{filling: f, left: requests, appended: map[op.Partition][]op.Reply{}}
+	r.filling, r.appended = f, map[op.Partition][]op.Reply{}
+	f.script.rush = r
 	c.Clients.Resume()
 	for range 1 + f.rand.IntN(rushEvents) {
 		if err := f.pass(ctx, 1+f.rand.Int64N(rushPause), never); err != nil {
@@ -175,23 +177,6 @@ func (f *filling) rushWith(ctx context.Context, requests int, disturb func()) (s
 		}
 		return c.Clients.Idle()
 	})
-}
-
-// stayFull delays the purge in half of the rushes whose requests the plan has stopped. The ops without messages must
-// meanwhile reach every replica.
-func (f *filling) stayFull(ctx context.Context) (stuck *sim.Obstacle, err error) {
-	c := f.cluster
-	if !f.script.stopped || f.rand.IntN(2) == 0 {
-		return nil, nil
-	}
-	if err := f.pass(ctx, f.rand.Int64N(stayFullTicks), never); err != nil {
-		return nil, err
-	}
-	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Neglected() == nil })
-	if stuck != nil {
-		stuck = cmp.Or(c.Neglected(), stuck)
-	}
-	return stuck, err
 }
 
 // disturb injects one fault of a rush.
@@ -225,13 +210,19 @@ func (r *rush) yields() bool { return r.left > 0 && r.rand.IntN(5) == 0 }
 
 // next returns the next request of any client, or false at the end of the rush.
 func (r *rush) next() (sim.Order, bool) {
-	if r.left == 0 || r.script.stopped {
+	if r.left == 0 || r.script.stopped && !r.light {
 		return sim.Order{}, false
 	}
 	r.left--
 	p := op.Partition(r.cluster.Latest(r.rand.IntN(r.settings.Partitions)))
 	var req *op.Request
 	switch earlier, draw := r.appended[p], r.rand.IntN(4); {
+	case r.light && draw == 0:
+		req = pollByTime(0)
+	case r.smallAppends && draw > 1:
+		req = r.appendOf(smallMessageBytes)
+	case r.light:
+		req = &op.Request{Kind: op.DeleteBookmark, Key: op.Key{Kind: op.Group, ID: 1}}
 	case len(earlier) == 0:
 		req = r.appendOf(r.messageBytes / 64)
 	case draw == 0:
@@ -267,6 +258,12 @@ func (f *filling) purgeAll(ctx context.Context) (stuck *sim.Obstacle, err error)
 		}
 	}
 	f.restartMinority()
+	return nil, nil
+}
+
+// returnSpace lets the other program leave.
+func (f *filling) returnSpace(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	c := f.cluster
 	c.Faults.ReturnSpace()
 	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Faults.FullDisk(c.Latest(0)) == nil })
 	if stuck != nil {

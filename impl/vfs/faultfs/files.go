@@ -174,7 +174,10 @@ func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 		}
 	case ShortWrite:
 		k := min(e.Rule.Arg, len(p))
-		if e.Rule.Arg == half {
+		switch {
+		case f.s.Tear != nil:
+			k = f.s.Tear(len(p))
+		case e.Rule.Arg == half:
 			k = len(p) / 2
 		}
 		if k > 0 {

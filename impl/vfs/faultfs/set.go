@@ -35,6 +35,8 @@ type Set struct {
 	Hit func(*Error)
 	// LossySyncs makes a fail-before of a file's sync act as sync-forget.
 	LossySyncs bool
+	// Tear, if not nil, returns the bytes that a short write keeps of the given number, in place of its rule.
+	Tear func(bytes int) int
 
 	hits int
 	last map[string]change // last write by path, kept only while a stale-read rule exists

@@ -18,7 +18,7 @@ import (
 type Moment struct {
 	At      int64 // milliseconds
 	Replica int   // the one concerned
-	// When, if not empty, is the cue at which the branch begins, at or after At.
+	// When, if not empty, is the cue of that replica at which the branch begins, at or after At.
 	When sim.Cue
 }
 
@@ -45,6 +45,7 @@ var moves = []struct {
 	{2, (*fork).corrupt},
 	{2, (*fork).cutOff},
 	{1, (*fork).slowDown},
+	{4, (*fork).repeatMessages},
 	{1, (*fork).changeLeader},
 	{2, (*fork).repeatPast},
 	{5, (*fork).borrow},
@@ -71,8 +72,8 @@ func (p *Plan) Branch(t Target, m Moment, r *rand.Rand, other func(Class) *Plan)
 	added, keepsRest := b.draw()
 	for i := range added {
 		f := &added[i]
-		if f.At == 0 {
-			f.When = m.When
+		if f.At == 0 && m.When != "" {
+			f.When, f.By = m.When, m.Replica
 		}
 		f.At += m.At
 	}
@@ -174,7 +175,7 @@ func (b *fork) failCalls() []Fault {
 		rule.Arg = r.IntN(oneOf(r, 80, 320, 1280))
 	}
 	if r.IntN(2) == 0 {
-		rule.Label, rule.Nth = oneOf(r, "journal", "segment", "bookmark", "checkpoint", "purge", "transfer", "replica"), 1+r.IntN(2)
+		rule.Label, rule.Nth = oneOf(r, sim.StorageParts...), 1+r.IntN(2)
 	}
 	failure := Fault{For: 20 + b.shortly(), Kind: DiskFault, Replicas: b.own(), Rule: rule.String()}
 	if r.IntN(2) == 0 {
@@ -197,6 +198,14 @@ func (b *fork) cutOff() []Fault {
 }
 
 func (b *fork) slowDown() []Fault { return []Fault{draw(Storm, All, b.Replicas, 0, b.r)} }
+
+// repeatMessages lets messages of earlier stages meet the state. A single replica sends none.
+func (b *fork) repeatMessages() []Fault {
+	if b.Replicas == 1 {
+		return b.failCalls()
+	}
+	return []Fault{{Kind: RepeatMessages, Replicas: b.own(), Draw: b.r.Uint64N(1 << 30)}}
+}
 
 // dependOn leaves a minority of other machines down, so that no op commits without the replica concerned.
 func (b *fork) dependOn() (list []Fault) {
@@ -244,7 +253,7 @@ func (b *fork) aim(list []Fault) []Fault {
 	}
 	var out []Fault
 	for _, f := range list {
-		f.At, f.When, f.Replicas = f.At-first.At, "", slices.Clone(f.Replicas)
+		f.At, f.When, f.By, f.Replicas = f.At-first.At, "", 0, slices.Clone(f.Replicas)
 		for i, id := range f.Replicas {
 			switch {
 			case id == from:

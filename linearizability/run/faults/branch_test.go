@@ -54,7 +54,7 @@ func TestBranchKeepsThePastAndActsAtOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, p, parsed)
 	}
-	for _, k := range []Kind{Seal, StayDown, StopRequests, PurgeNext, Reseed, Storm, PowerLoss, CrashAt, DiskFault, Rot, Partition, Elect} {
+	for _, k := range []Kind{Seal, StayDown, StopRequests, PurgeNext, Reseed, Storm, RepeatMessages, PowerLoss, CrashAt, DiskFault, Rot, Partition, Elect} {
 		require.Positive(t, atOnce[k], k)
 	}
 	require.InDelta(t, 0.7, float64(onTheReplica)/float64(aimed), 0.1, "most faults aim at the replica, and the others must occur")

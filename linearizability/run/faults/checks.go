@@ -11,9 +11,14 @@ import (
 // This file has the entries of a plan that check a state before it can heal: Seal, Trials, StayDown and StopRequests.
 // PurgeNext and Reseed let a run leave that state in another way.
 
-func (f *Fault) checkCue() error {
-	if f.When != "" && !slices.Contains(sim.Cues(), f.When) {
+func (f *Fault) checkCue(replicas int) error {
+	switch {
+	case f.When != "" && !slices.Contains(sim.Cues(), f.When):
 		return fmt.Errorf("when %q: expected one of %v", f.When, sim.Cues())
+	case f.By < 0 || f.By > replicas:
+		return fmt.Errorf("by %d: expected a replica from 1 to %d", f.By, replicas)
+	case f.By != 0 && f.When == "":
+		return fmt.Errorf("by %d: it names the replica that gives a cue, so add when", f.By)
 	}
 	return nil
 }
@@ -31,6 +36,7 @@ func (p *Plan) Prepare(o *sim.Options) {
 	for i := range p.Faults {
 		f := &p.Faults[i]
 		o.Features = o.Features || f.When != "" || f.Kind == Trials
+		o.LateDuplicates = o.LateDuplicates || f.Kind == RepeatMessages
 		if f.Kind == Trials && (o.ProbesFrom == 0 || f.At*sim.Millisecond < o.ProbesFrom) {
 			o.ProbesFrom = max(1, f.At*sim.Millisecond)
 		}

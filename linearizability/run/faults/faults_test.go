@@ -61,7 +61,7 @@ func TestClassesUseTheirKinds(t *testing.T) {
 	for _, k := range Kinds {
 		if k.spec().draw.weight > 0 {
 			require.Positive(t, seen[Rare][k], k)
-		} else if k == Seal || k == StayDown || k.spec().harmless { // only a branch draws them
+		} else if k == Seal || k == StayDown || k == RepeatMessages || k.spec().harmless { // only a branch draws them
 			require.Zero(t, seen[All][k]+seen[Rare][k], k)
 		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect && k != RotAtRest { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers, RotAtRest
 			require.Positive(t, seen[All][k], k)
@@ -96,6 +96,8 @@ func TestBadPlans(t *testing.T) {
 		{`{"faults": [{"kind": "partition"}]}`, "kind partition: replicas must list at least one replica"},
 		{`{"faults": [{"kind": "process-crash", "replicas": [4]}]}`, "replica 4: expected 0 (the leader) to 3"},
 		{`{"faults": [{"kind": "partition", "replicas": [1], "oneWay": "up"}]}`, `oneWay "up": expected in or out; omit it to cut both directions`},
+		{`{"faults": [{"kind": "seal", "when": "joining", "by": 4}]}`, `by 4: expected a replica from 1 to 3`},
+		{`{"faults": [{"kind": "seal", "by": 1}]}`, `by 1: it names the replica that gives a cue, so add when`},
 		{`{"faults": [{"kind": "seal", "when": "Joining"}]}`, `when "Joining": expected one of [copying after-copying`},
 		{`{"faults": [{"kind": "stop-requests", "for": 5}]}`, "kind stop-requests: it has no duration"},
 		{`{"rushOps": -1}`, "rushOps -1: expected 0 to"},

@@ -1,6 +1,8 @@
 package faults
 
 import (
+	"math/rand/v2"
+
 	"purgelab/impl/sim"
 )
 
@@ -105,7 +107,7 @@ func (in *Injection) await(f *Fault) {
 		in.begin(f)
 		return
 	}
-	in.c.AtCue(f.When, func() { in.begin(f) })
+	in.c.AtCue(f.When, f.By, func() { in.begin(f) })
 }
 
 func (in *Injection) begin(f *Fault) {
@@ -251,6 +253,12 @@ func (in *Injection) cut(f *Fault, links [][2]int) {
 			in.countEffect(f.Kind)
 		}
 	})
+}
+
+func (in *Injection) repeatMessages(f *Fault, ids []int) {
+	if in.c.Links.RepeatMessages(ids[0], rand.New(rand.NewPCG(f.Draw, 0))) > 0 {
+		in.countEffect(RepeatMessages)
+	}
 }
 
 func (in *Injection) storm(f *Fault, _ []int) {

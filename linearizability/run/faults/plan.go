@@ -30,8 +30,10 @@ type Fault struct {
 	For int64 `json:"for"`
 	// Kind is the kind of fault. It is required.
 	Kind Kind `json:"kind"`
-	// When is a cue. The fault waits from `at` until some replica gives it.
+	// When is a cue. The fault waits from `at` until a replica gives it.
 	When sim.Cue `json:"when,omitempty"`
+	// By is the replica that must give the cue. By default any replica may.
+	By int `json:"by,omitempty"`
 	// Replicas lists the replicas that the fault hits, which count from 1. The number 0 means the leader of partition 0
 	// when the fault begins, or replica 1 if there is no leader.
 	Replicas []int `json:"replicas,omitempty"`
@@ -153,7 +155,7 @@ func (f *Fault) check(n int) error {
 	if f.At < 0 || f.For < 0 {
 		return fmt.Errorf("at %d, for %d: times cannot be negative", f.At, f.For)
 	}
-	if err := f.checkCue(); err != nil {
+	if err := f.checkCue(n); err != nil {
 		return err
 	}
 	k := f.Kind.spec()

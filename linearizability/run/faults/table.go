@@ -16,6 +16,9 @@ const (
 	Isolate Kind = "isolate"
 	// Storm replaces the plan's network with the fault's own `network`, which usually loses, duplicates and delays more messages.
 	Storm Kind = "storm"
+	// RepeatMessages delivers again some messages that the replica has sent or been sent, however long ago. It chooses among the
+	// first and the last of each kind, such as a vote or a request to join. The fault has no `for`.
+	RepeatMessages Kind = "repeat-messages"
 	// ProcessCrash kills the processes of the listed replicas at the same instant, and restarts them when the fault ends.
 	// Unsynced writes survive in the operating system's cache.
 	ProcessCrash Kind = "process-crash"
@@ -164,6 +167,7 @@ var table = []kind{
 		draw: weighted{6, drawSlowStoreInInstall}, affects: Target.installsIntoStores,
 	},
 	{name: RotAtRest, label: "file corrupted at rest", replicas: oneReplica, storage: true, inject: (*Injection).rotAtRest},
+	{name: RepeatMessages, label: "old messages repeated", replicas: oneReplica, check: (*Fault).checkUntimed, inject: (*Injection).repeatMessages},
 	{name: Seal, label: "partitions sealed", replicas: noReplicas, check: (*Fault).checkUntimed, inject: (*Injection).seal},
 	{name: Trials, label: "trials on copies of the disk", replicas: oneReplica, harmless: true, inject: (*Injection).makeTrials},
 	{name: StopRequests, label: "requests stopped", replicas: noReplicas, harmless: true, check: (*Fault).checkUntimed, inject: (*Injection).stopRequests},

@@ -7,7 +7,7 @@ func (p *Plan) Together(n int) (kept *Plan, losses int) {
 	kept = &Plan{Network: p.Network}
 	for _, f := range p.Faults {
 		switch f.Kind {
-		case Partition, Isolate, Storm, SpoilTransfer, SlowDisk, ProcessCrash, StopRequests, PurgeNext, Reseed:
+		case Partition, Isolate, Storm, RepeatMessages, SpoilTransfer, SlowDisk, ProcessCrash, StopRequests, PurgeNext, Reseed:
 		case PowerLoss:
 			if !f.hitsAll(n) {
 				continue

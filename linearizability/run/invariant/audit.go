@@ -241,8 +241,9 @@ func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents [
 func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, given []meta.Intent) (pending op.Generation) {
 	x, ok := m.(interface{ Intents() []replica.Intent })
 	settled := v.Facts.Settled
-	if p.settled = max(p.settled, settled); v.Member != uint64(id) {
-		settled = p.settled // the member that it replaced may have settled later intents
+	p.replicas[id].noteSettled(v)
+	if v.Member != uint64(id) {
+		settled = p.replicas[id].settled // the member that it replaced may have settled later intents
 	}
 	if !ok || len(given) == 0 || given[len(given)-1].Generation <= settled {
 		return 0

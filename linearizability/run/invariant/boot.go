@@ -41,7 +41,7 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	another := v.Member != r.member && !r.copied
 	if another {
 		c.checkRejoinedLog(p, r, id, &v)
-		*r = replicaState{} // a new member inherits no promises
+		*r = replicaState{settled: r.settled} // a new member inherits no promises
 	}
 	if r.dataDir != "" && v.Home != r.dataDir || another && f.Applied > 1 {
 		// The replica crashed after an install or a state copy, before it reported the
@@ -127,6 +127,7 @@ func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 	c.now, c.during, *step = at, occasion{action: *step}, ""
 	defer c.leave()
 	if v := m.View(); c.parts[part].concerns(&v) {
+		c.parts[part].replicas[id].noteSettled(&v)
 		c.checkState(c.parts[part], id, m, &v)
 		c.recovered(c.parts[part], id, m, &v)
 	}

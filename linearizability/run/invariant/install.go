@@ -58,7 +58,7 @@ func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 		}
 		p.inherit(from, e.Op)
 	}
-	*r = replicaState{copied: true}
+	*r = replicaState{copied: true, settled: r.settled}
 	c.adoptState(p, r, e)
 }
 

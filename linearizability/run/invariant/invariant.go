@@ -107,9 +107,8 @@ type reference struct {
 	removedEarlier map[op.Payload]removedMessage
 	// resumesIn is the result of Checker.ResumesIn.
 	resumesIn op.Generation
-	// With an Audit: the session table, and the highest intent that a replica has settled.
-	table   tableModel
-	settled op.Generation
+	// table is the session table, with an Audit.
+	table tableModel
 }
 
 // opRecord is what the checker knows about one entry of the replicated log.
@@ -201,11 +200,14 @@ type replicaState struct {
 	applied  op.Number     // highest op that took effect in any boot
 	gen      op.Generation // highest generation whose purge it completed
 	switched op.Generation // highest generation it switched to
+	settled  op.Generation // highest intent that it settled, as any member
 	acked    op.Number     // last op that it acknowledged
 	voted    uint64        // term of its last vote
 	copied   bool          // it copied a state and has not booted since
 	dataDir  string        // directory of its files at the last boot or install
 }
+
+func (r *replicaState) noteSettled(v *replica.View) { r.settled = max(r.settled, v.Facts.Settled) }
 
 // New returns an invariant checker for a cluster of the given size.
 func New(replicas, partitions, clients int) *Checker {

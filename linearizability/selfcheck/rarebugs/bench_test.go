@@ -6,9 +6,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -20,14 +20,30 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-var budget = flag.Int("budget", 60_000, "the budget of each search, and the number of independent seeds beside it")
+var budget = flag.Int("budget", 30_000, "the budget of each search, and the number of independent seeds beside it")
 
 // starts are the first seeds of the sweeps. The search was not tuned on them.
-var starts = []uint64{41_000_001, 42_000_001, 43_000_001}
+var starts = []uint64{61_000_001, 62_000_001, 63_000_001}
+
+// symptoms match the reasons of the failures that each bug is known to cause. The search knows nothing of them.
+var symptoms = map[string]*regexp.Regexp{
+	"asked-snapshot-not-acknowledged": regexp.MustCompile(`has not received the committed ops`),
+	"bookmark-two-torn-writes":        regexp.MustCompile(`flat: open: corrupt`),
+	"checkpoint-before-gap-offered":   regexp.MustCompile(`transfer: offer: journal: term of op`),
+	"compacted-next-op-never-skipped": regexp.MustCompile(`(still recovering|has not caught up).*no room for the leader's snapshot|got no answer`),
+	"intents-lost-in-second-copy":     regexp.MustCompile(`forgotten or changed the purge intent|only up to generation`),
+	"lone-damage-not-named":           regexp.MustCompile(`the machine rebooted`),
+	"reset-waits-for-uncommitted-op":  regexp.MustCompile(`which the last purge overtook`),
+	"set-aside-journal-not-marked":    regexp.MustCompile(`its log counts as intact and ends`),
+	"torn-new-bookmark-is-corrupt":    regexp.MustCompile(`flat: open: corrupt`),
+	"unfinished-install-is-intact":    regexp.MustCompile(`its log counts as intact and ends|the log on disk ends`),
+}
 
 // BenchmarkRareBugs switches on all bugs, and reports how many of them a sweep finds within an hour of processor time: as
-// a search, and with independent seeds. A bug counts as found when a run of that sweep also fails with only this bug,
-// and passes without it.
+// a search, and with independent seeds.
+//
+// A run seldom takes the same course with only one of the bugs, because another may change harmless messages before. A
+// failure therefore counts for a bug if it has that bug's symptom, and the run loses the symptom without this bug.
 func BenchmarkRareBugs(b *testing.B) {
 	builds := buildAll(b)
 	for _, mode := range []string{"search", "seeds"} {
@@ -49,13 +65,13 @@ func BenchmarkRareBugs(b *testing.B) {
 // builds holds the paths of programs with different bugs.
 type builds struct {
 	all, none string
-	only      map[string]string // by bug
+	without   map[string]string // by the only bug that it lacks
 }
 
 func buildAll(b *testing.B) builds {
-	x := builds{all: build(b, Names()...), none: build(b), only: map[string]string{}}
-	for _, name := range Names() {
-		x.only[name] = build(b, name)
+	x := builds{all: build(b, Names()...), none: build(b), without: map[string]string{}}
+	for i, name := range Names() {
+		x.without[name] = build(b, slices.Delete(Names(), i, i+1)...)
 	}
 	return x
 }
@@ -73,35 +89,50 @@ func build(b *testing.B, bugs ...string) (program string) {
 func (x builds) countFound(b *testing.B, start uint64, flags []string) (found int) {
 	s := sweep(b, x.all, flags...)
 	fmt.Printf("sweep %v: %d runs and %d failures in %.0f CPU s\n", flags, s.runs, len(s.failures), s.cpu.Seconds())
-	missed := maps.Clone(x.only)
+	missed := Names()
 	for _, f := range s.failures {
-		if repeats(b, x.none, &f) {
+		if len(repeat(b, x.none, &f)) > 0 {
 			b.Errorf("fails without a bug: %s", f.Replay)
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(missed)) {
-			if !repeats(b, missed[name], &f) {
-				continue
-			}
-			delete(missed, name)
-			after := s.cpu / time.Duration(s.runs) * time.Duration(f.Seed-start+1)
-			fmt.Printf("  %s after about %.0f CPU s: %s\n", name, after.Seconds(), f.Replay)
+		if !slices.ContainsFunc(missed, func(name string) bool { return hasSymptom(&f, name) }) {
+			continue
+		}
+		name := x.blame(b, &f)
+		if i := slices.Index(missed, name); i >= 0 {
+			missed = slices.Delete(missed, i, i+1)
+			after := s.cpu * time.Duration(f.Seed-start+1) / time.Duration(s.runs) // runs cost about the same throughout
+			fmt.Printf("  %-32s after %4.0f CPU s: %s\n", name, after.Seconds(), f.Replay)
 			if after <= time.Hour {
 				found++
 			}
 		}
 	}
-	fmt.Printf("  missed: %v\n", slices.Sorted(maps.Keys(missed)))
+	fmt.Printf("  missed: %v\n", missed)
 	return found
 }
 
-// repeats reports whether a run of a sweep also fails in the given program.
-func repeats(b *testing.B, program string, f *run.Failure) bool {
+// blame returns the bug for which a failure counts, or "" unless there is exactly one.
+func (x builds) blame(b *testing.B, f *run.Failure) string {
+	needed := slices.DeleteFunc(Names(), func(name string) bool {
+		remains := func(again run.Failure) bool { return hasSymptom(&again, name) }
+		return !hasSymptom(f, name) || slices.ContainsFunc(repeat(b, x.without[name], f), remains)
+	})
+	if len(needed) != 1 {
+		return ""
+	}
+	return needed[0]
+}
+
+func hasSymptom(f *run.Failure, bug string) bool { return symptoms[bug].MatchString(f.Reason) }
+
+// repeat makes a run of a sweep again in the given program, and returns its failure, if any.
+func repeat(b *testing.B, program string, f *run.Failure) []run.Failure {
 	seed, branches := f.Seed, ""
 	if f.Branch != nil {
 		seed, branches = f.Branch.Seed, f.Branch.Branches
 	}
-	return len(sweep(b, program, "--seeds", fmt.Sprintf("%d..%d", seed, seed), "--branches="+branches).failures) > 0
+	return sweep(b, program, "--seeds", fmt.Sprintf("%d..%d", seed, seed), "--branches="+branches).failures
 }
 
 type sweepResult struct {

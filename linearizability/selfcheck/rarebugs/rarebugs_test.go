@@ -31,6 +31,7 @@ var shownBy = map[string]struct{ pkg, test string }{
 
 func TestEachBugStillApplies(t *testing.T) {
 	require.Equal(t, slices.Sorted(maps.Keys(shownBy)), Names())
+	require.Equal(t, slices.Sorted(maps.Keys(symptoms)), Names())
 	for _, name := range Names() {
 		t.Run(name, func(t *testing.T) { requireApplies(t, name) })
 	}
