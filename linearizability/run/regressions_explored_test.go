@@ -98,6 +98,12 @@ var exploredRegressions = []regression{
 		shows:    []string{"crash-at", "PowerLoss, BeginSequence"},
 	},
 	{
+		name:     "an incarnation that never starts commits a lost purge again, as the same op of the same term",
+		settings: Settings{Seed: 54001578, Explore: true},
+		plan:     "same-op-in-two-incarnations.json",
+		shows:    []string{"PurgeBegin, PowerLoss", "PurgeComplete", "NewIncarnation", "lostAcked"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",

@@ -68,7 +68,7 @@ func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 		return
 	}
 	if p.agreed == nil {
-		p.agreed = &at // relative to the last incarnation that started
+		p.agreed, p.lastInherited = &at, e.Op // relative to the last incarnation that started
 	}
 	if op.Incarnation(e.Count) < p.incarnation {
 		return // an intermediate incarnation that never started
@@ -128,9 +128,10 @@ func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
 	}
 }
 
-// keeps reports whether op n of the previous incarnation is also op n of p.
+// keeps reports whether op n of the previous incarnation is also op n of p. Terms start over in each incarnation,
+// so an equal op after the inherited ones is a new one.
 func (p *reference) keeps(n int, was *opRecord) bool {
-	return n < len(p.ops) && p.ops[n].term == was.term && p.ops[n].asked == was.asked && p.ops[n].asks == was.asks
+	return op.Number(n) <= p.lastInherited && n < len(p.ops) && p.ops[n].term == was.term && p.ops[n].asked == was.asked && p.ops[n].asks == was.asks
 }
 
 // mayLose reports whether the durability policy allows a log entry to be lost.

@@ -88,8 +88,11 @@ type reference struct {
 	before      *reference
 	// aside is the reference log of an intermediate incarnation that never started. Its
 	// replicas may have produced the state from which this one continues.
-	aside      *reference
-	agreed     *op.Position
+	aside  *reference
+	agreed *op.Position
+	// lastInherited is the last op that this log has from before. It is set with agreed.
+	lastInherited op.Number
+
 	forced     bool       // the next incarnation may lack any data
 	ops        []opRecord // by op number
 	committed  op.Number
