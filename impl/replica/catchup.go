@@ -45,13 +45,13 @@ func (m *member) serveSnapshot(request *Message) error {
 // supplier returns what decides whether the replica offers a snapshot.
 //
 // A leader may need the receiver to form a quorum, so it need not have committed an op in its own term. That is safe
-// because a snapshot holds only committed ops.
+// because a snapshot holds only committed ops. It may also need the receiver for the removal that makes room for its next op.
 func (m *member) supplier() supplier {
 	limits := m.states().limitsOn(offerSnapshot)
 	return supplier{state: m.eng, leading: m.raft.leading, barred: limits.has(no), standing: transfer.Standing{
 		Suspect: limits.has(asLeader) && !m.raft.leading,
 		Serving: !limits.has(forBase) || m.onlyBehindStore(),
-		Applied: m.ops.applied, Must: m.ops.committed,
+		Applied: m.ops.applied, Must: m.ops.applicable(),
 	}}
 }
 

@@ -120,7 +120,7 @@ func (o *offers) isForBase(request *Message) bool { return request.Base != nil &
 func (o *offers) serve(from *Message, s *supplier) error {
 	q, member, committed := from.Transfer.Request, from.Member, op.Number(0)
 	if !o.isForBase(from) {
-		committed, o.askedIn = o.ops.committed, s.state.Facts().Generation
+		committed, o.askedIn = s.standing.Must, s.state.Facts().Generation
 		if o.sender == nil || !o.sender.Holds(member) {
 			if err := s.standing.Check(); err != nil {
 				return o.cannotOffer(err)

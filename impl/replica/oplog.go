@@ -62,6 +62,14 @@ func (l *opLog) reclaimable() *journal.Journal {
 // awaitsRoom reports whether the next op cannot be applied for lack of disk space.
 func (l *opLog) awaitsRoom() bool { return l.applyErr != nil && is[*NoRoomError](l.applyErr) }
 
+// applicable returns the last committed op, or the last applied one if the next has no room.
+func (l *opLog) applicable() op.Number {
+	if l.awaitsRoom() {
+		return l.applied
+	}
+	return l.committed
+}
+
 // hasGap reports whether the journal lacks the op after the last applied one.
 func (l *opLog) hasGap() bool { return l.indexOf(l.applied)+1 < l.jr.First() }
 

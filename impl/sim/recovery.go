@@ -17,7 +17,7 @@ import (
 //	a majority of them is missing    The partition must wait. The operator forces a new incarnation, and the run is counted.
 //	neither                          It may do either, because a replica need not notice damage to bytes that it never reads.
 //
-// A partition whose replicas have stopped on corruption, and cannot be replaced, is beyond an operator's help; see Lost.
+// The simulated operator does not help a partition whose replicas have stopped on corruption, or whose voters all lack ops; see Lost.
 
 // worth is what the simulator knows about the log of one machine.
 type worth uint8
@@ -82,9 +82,23 @@ func (k *inspector) checkWaited(h int, e *observe.Event) {
 	}
 }
 
-// Lost reports whether so many replicas of partition p have stopped on injected corruption that no quorum remains.
+// Lost reports whether so many replicas of partition p have stopped on injected corruption that no quorum remains, or
+// whether a fault has hit the last log that had every op.
 func (f *fleet) Lost(p int) bool {
-	return !f.isMajority(f.machinesWith(p, func(m *machine, _ *slot) bool { return !f.Missing(m.ID, p) }))
+	return !f.isMajority(f.machinesWith(p, func(m *machine, _ *slot) bool { return !f.Missing(m.ID, p) })) || f.votersLackOps(p)
+}
+
+// votersLackOps reports whether some machine has lost its vote, and every voter has given up ops on a full disk. No voter can
+// then supply the snapshot that all need. A replica's own word only narrows this: one that needs no snapshot must go on.
+func (f *fleet) votersLackOps(h int) bool {
+	voters := f.machinesWith(h, func(_ *machine, s *slot) bool { return f.votes(s, h) })
+	return voters > 0 && voters < f.o.Replicas && voters == f.machinesWith(h, func(_ *machine, s *slot) bool {
+		if !f.votes(s, h) || !s.evidence.discarded || s.Replica == nil {
+			return false
+		}
+		v := s.Replica.View()
+		return v.Skips || v.Stranded
+	})
 }
 
 // recovering reports whether partition h is between two incarnations, or has a machine that is not a voter.

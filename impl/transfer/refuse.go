@@ -68,7 +68,7 @@ func Refused(err error) (Reason, bool) {
 type Standing struct {
 	Suspect bool // the replica may have lost acknowledged writes
 	Serving bool // it has finished its recovery
-	// Must is the highest op known to be committed, which Applied must have reached.
+	// Must is the highest op that is known to be committed and can be applied. Applied must have reached it.
 	Applied, Must op.Number
 }
 

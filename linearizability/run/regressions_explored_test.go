@@ -104,6 +104,18 @@ var exploredRegressions = []regression{
 		shows:    []string{"PurgeBegin, PowerLoss", "PurgeComplete", "NewIncarnation", "lostAcked"},
 	},
 	{
+		name:     "a leader has no room for its next op, and its only follower needs a snapshot",
+		settings: Settings{Seed: 55000141, Explore: true},
+		plan:     "leader-without-room-offers.json",
+		shows:    []string{"awaiting-room: OfferTransfer", "CommitInstall"},
+	},
+	{
+		name:     "corruption hits the only replica that has every op, while it is left down in a rush",
+		settings: Settings{Seed: 55002132, Explore: true},
+		plan:     "only-whole-replica-down.json",
+		shows:    []string{"stay-down", "misdirect", "joining beside skipped", "joining beside stranded"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",

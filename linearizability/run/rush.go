@@ -102,6 +102,7 @@ func (m *simulation) workWithRushes(ctx context.Context, s *Settings) (stuck *si
 		m.script.rush, m.script.orders, f.removals = nil, nil, nil
 		if errors.Is(err, errUnsound) { // a purge without a session must end first, because each of its retries may take effect
 			f.restartMinority()
+			c.Faults.Recall() // it may have the only log without a gap
 			err = m.work(ctx, s, never)
 		}
 		m.script.paused = false
