@@ -64,12 +64,20 @@ type mark struct {
 	stale bool
 	// secondTorn is set if only the file's first copy is known to be intact.
 	secondTorn bool
+	// inherited is set while the file may have writes that are not durable, and of which this mark knows nothing. A power
+	// loss could bring back a copy that one of them has torn.
+	inherited bool
 }
 
 // store writes both copies of the versions. It overwrites the first copy only while the second is intact.
 func (m *marks) store(o *Options, x *mark, versions []version) error {
 	b := encodeMark(o, versions)
 	x.stale, x.dirty = true, true
+	if x.inherited {
+		if err := m.syncFile(x); err != nil {
+			return err
+		}
+	}
 	if x.secondTorn {
 		if err := m.repairSecond(x, b); err != nil {
 			return err
@@ -100,6 +108,7 @@ func (m *marks) syncFile(x *mark) error {
 	if err := x.h.Sync("bookmark.sync"); err != nil {
 		m.failed = fmt.Errorf("%w: %w", errFailed, err)
 	}
+	x.inherited = false
 	return m.failed
 }
 
@@ -302,7 +311,7 @@ func (m *marks) load(o *Options, f *engine.Facts, applied op.Number, want uint32
 			if err != nil || strconv.FormatUint(id, 10) != name {
 				continue
 			}
-			x := &mark{key: op.Key{Kind: kind, ID: uint32(id)}, dirty: true}
+			x := &mark{key: op.Key{Kind: kind, ID: uint32(id)}, dirty: true, inherited: true}
 			if err := x.read(o, f); err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package flat
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -254,6 +255,58 @@ func TestBookmarkSurvivesAnySubsetOfTornWrites(t *testing.T) {
 				require.Equal(t, want, recovered.Bookmarks())
 			}
 		}
+	}
+}
+
+// The file of a bookmark, new or durable, meets any mix of torn writes and process crashes.
+func TestBookmarkSurvivesRandomFailuresAndAnyPowerLoss(t *testing.T) {
+	for seed := range uint64(3000) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		k := op.Key{Kind: op.Group, ID: []uint32{2, 9}[r.IntN(2)]}
+		d, e := filled(t)
+		want, disk := e.Bookmarks(), &tearingFS{}
+		restart := func() {
+			d.Arm(nil)
+			d.ProcessCrash()
+			o := options(d)
+			disk.FS, disk.tears, o.FS = o.FS, nil, disk
+			e = mustOpen(t, o)
+		}
+		restart()
+		for range 2 + r.IntN(5) {
+			disk.tears = nil
+			for range 2 {
+				disk.tears = append(disk.tears, []int{0, markHeader + 2, markBytes + markHeader + 2}[r.IntN(3)])
+			}
+			crashes := r.IntN(3) == 0
+			if crashes {
+				d.Arm(crashAfter(r.IntN(5)))
+			}
+			for n, err := e.Facts().Applied+1, error(nil); err == nil && len(disk.tears) == 2; n++ { // replay writes nothing
+				err = e.Apply(n, engine.Effect{Kind: engine.Store, Key: k, Position: op.Position{Incarnation: 1, Offset: 1}})
+			}
+			if crashes {
+				restart()
+			}
+		}
+		images, _ := d.Images(300, r)
+		for _, image := range images {
+			after := d.Clone()
+			after.PowerLossAs(image)
+			recovered, _, err := Open(options(after))
+			require.NoError(t, err, "seed %d", seed)
+			require.Equal(t, want, recovered.Bookmarks(), "seed %d", seed)
+		}
+	}
+}
+
+func crashAfter(calls int) func(vfs.Label, string) crashfs.Action {
+	return func(vfs.Label, string) crashfs.Action {
+		if calls == 0 {
+			return crashfs.CrashBefore
+		}
+		calls--
+		return crashfs.Continue
 	}
 }
 
