@@ -151,9 +151,15 @@ func (f *fleet) keepRoom(m *machine) func() {
 	}
 }
 
-// TakeFreeSpace lets another program take all that is free on a machine's disk, unless the disks have been enlarged.
+// TakeFreeSpace lets another program take all that is free on a machine's disk, unless the disks have been enlarged. It
+// leaves the room of a ballast that an injected error has emptied, because that error was no lack of space.
 func (f *Faults) TakeFreeSpace(id int) {
-	if m := &f.machines[id]; m.volume.Total < largeDiskBytes {
+	m := &f.machines[id]
+	switch {
+	case m.volume.Total >= largeDiskBytes:
+	case m.feignedNoSpace:
+		m.crowd(reserve.BallastBytes(reserve.DefaultBytes(m.volume.Total)))
+	default:
 		m.crowd(m.volume.Ballast())
 	}
 }

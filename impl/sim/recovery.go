@@ -92,7 +92,10 @@ func (f *fleet) Lost(p int) bool {
 // then supply the snapshot that all need. A replica's own word only narrows this: one that needs no snapshot must go on.
 func (f *fleet) votersLackOps(h int) bool {
 	voters := f.machinesWith(h, func(_ *machine, s *slot) bool { return f.votes(s, h) })
-	return voters > 0 && voters < f.o.Replicas && voters == f.machinesWith(h, func(_ *machine, s *slot) bool {
+	if !f.isMajority(voters) || voters == f.o.Replicas || f.shards.lines[h].sealed >= f.shards.list[h].incarnation {
+		return false // a seal follows, or no fault is to blame
+	}
+	return voters == f.machinesWith(h, func(_ *machine, s *slot) bool {
 		if !f.votes(s, h) || !s.evidence.discarded || s.Replica == nil {
 			return false
 		}

@@ -61,6 +61,7 @@ func (f *Faults) BreakDisk(id int, r faultfs.Rule, hit func()) (mend func()) {
 
 // brokeCall counts a disk call that a fault rule affected.
 func (f *Faults) brokeCall(m *machine, e *faultfs.Error) {
+	m.feignedNoSpace = m.feignedNoSpace || e.Rule.Action == faultfs.NoSpace
 	n := &f.Effects.DiskFaults
 	switch a := e.Rule.Action; {
 	case a == faultfs.Misdirect:

@@ -116,6 +116,18 @@ var exploredRegressions = []regression{
 		shows:    []string{"stay-down", "misdirect", "joining beside skipped", "joining beside stranded"},
 	},
 	{
+		name:     "the only voter has given up ops, so the metadata plane seals the partition",
+		settings: Settings{Seed: 56000089, Explore: true},
+		plan:     "only-voter-lacks-ops.json",
+		shows:    []string{"joining beside skipped", "sealed", "NewIncarnation"},
+	},
+	{
+		name:     "injected errors empty the ballast before another program takes the free space",
+		settings: Settings{Seed: 56002517, Explore: true},
+		plan:     "ballast-emptied-by-errors.json",
+		shows:    []string{"disk-fault", "diskRestarts", "fullDiskRemovals"},
+	},
+	{
 		name:     "a replica skips ops, and then rejoins twice",
 		settings: Settings{Seed: 1000980, Explore: true},
 		plan:     "skip-and-rejoin-twice.json",

@@ -39,6 +39,9 @@ type Volume interface {
 // DefaultBytes returns the default reserve of a file system of the given size: an eighth, and at most 256 MiB.
 func DefaultBytes(total int64) int64 { return min(total/8, maxDefaultBytes) }
 
+// BallastBytes returns the full size of the ballast in a reserve of the given size.
+func BallastBytes(reserve int64) int64 { return min(reserve/2, maxBallast) }
+
 // Measure returns the free space of v, and grows the ballast if there is room. size maps the size of the
 // file system to that of the reserve. A file system of unknown size is never full.
 func Measure(v Volume, size func(total int64) int64) replica.Space {
@@ -48,7 +51,7 @@ func Measure(v Volume, size func(total int64) int64) replica.Space {
 	}
 	s, ballast := replica.Space{Reserve: size(total)}, v.Ballast()
 	s.Spare = free + ballast - s.Reserve
-	if want := min(s.Reserve/2, maxBallast); s.Spare >= 0 && ballast < want {
+	if want := BallastBytes(s.Reserve); s.Spare >= 0 && ballast < want {
 		// A quota limits the directory without showing in the free space.
 		if err := v.ResizeBallast(ballast, want); errors.Is(err, vfs.ErrNoSpace) {
 			s.Spare = ballast - s.Reserve
