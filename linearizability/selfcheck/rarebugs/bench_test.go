@@ -20,7 +20,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-var budget = flag.Int("budget", 30_000, "the budget of each search, and the number of independent seeds beside it")
+var budget = flag.Int("budget", 80_000, "the budget of each search, and the number of independent seeds beside it; the default takes about a CPU hour")
 
 // starts are the first seeds of the sweeps. The search was not tuned on them.
 var starts = []uint64{61_000_001, 62_000_001, 63_000_001}
@@ -54,10 +54,16 @@ func BenchmarkRareBugs(b *testing.B) {
 				if mode == "search" {
 					flags = []string{"--seeds", fmt.Sprint(start), "--search", strconv.Itoa(*budget)}
 				}
-				counts = append(counts, builds.countFound(b, start, flags))
+				b.Run(fmt.Sprint(start), func(b *testing.B) {
+					found := builds.countFound(b, start, flags)
+					counts = append(counts, found)
+					b.ReportMetric(float64(found), "bugs-found")
+					b.ReportMetric(0, "ns/op")
+				})
 			}
-			b.ReportMetric(float64(slices.Sorted(slices.Values(counts))[len(counts)/2]), "bugs-found")
-			b.ReportMetric(0, "ns/op")
+			if len(counts) == len(starts) {
+				fmt.Printf("%s: the median is %d bugs\n", mode, slices.Sorted(slices.Values(counts))[len(counts)/2])
+			}
 		})
 	}
 }
