@@ -36,10 +36,16 @@ func describeTrial(steps []trialStep) string {
 	for _, step := range steps {
 		names = append(names, step.name)
 	}
-	if names == nil {
-		return "a seal"
+	return listEvents(append(names, "a seal"))
+}
+
+// listEvents joins the names of one or more events, as in "a power loss, a restart and a seal".
+func listEvents(names []string) string {
+	last := len(names) - 1
+	if last == 0 {
+		return names[0]
 	}
-	return strings.Join(names, ", ") + " and a seal"
+	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
 // trySeals makes the trial seals that are due for machine m's replica of partition h.

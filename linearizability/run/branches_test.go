@@ -159,7 +159,7 @@ func TestTrialsFailRestartsAndDamageFiles(t *testing.T) {
 			}
 			return err
 		}},
-		{"torn writes in restarts", func(_ replica.Config, _ *replica.Replica, err error) error {
+		{"a torn write within a restart", func(_ replica.Config, _ *replica.Replica, err error) error {
 			if fault, ok := errors.AsType[*faultfs.Error](err); ok && fault.Rule.Action == faultfs.ShortWrite {
 				return errors.New("an error that has lost its cause")
 			}
