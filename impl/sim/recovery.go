@@ -11,7 +11,7 @@ import (
 )
 
 // This file decides whether a partition can recover by itself. It asks the ledgers of evidence.go, the disks and the injected
-// faults, and never a replica. Faults do not spare a partition that is recovering, so there are three cases:
+// faults. A replica's own word can only take an excuse away. Faults do not spare a partition that is recovering, so there are three cases:
 //
 //	a majority of the logs counts    The partition must make progress without an operator.
 //	a majority of them is missing    The partition must wait. The operator forces a new incarnation, and the run is counted.
